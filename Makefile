@@ -18,6 +18,7 @@ FUZZ_SECONDS ?= 20
 FUZZ_SEED ?=
 RUNS ?= 2000
 BENCH ?= --quick
+CLIENTS ?=
 NATS ?=
 DISK ?=
 SCALE ?= crowd
@@ -184,6 +185,10 @@ kafka-libs: ## Apache Kafka's jars, the oracle of many tests; prints their folde
 .PHONY: interop
 interop: quick ## real clients in five languages against a fresh server
 	tests/interop/run --binary target/quick/raudal
+
+.PHONY: clients
+clients: quick ## ten consumers over unusual logs and through broker events; CLIENTS=--kafka: the control (Debian, micromamba; tests/clients/README.md)
+	tests/clients/run target/quick $(CLIENTS)
 
 .PHONY: permissions
 permissions: ## records Apache Kafka's authorization decisions: the table that a test compares Raudal with

@@ -1,4 +1,4 @@
-"""The events. The consumers are in the zone of broker 3, and broker 1 coordinates their groups.
+"""The events. The consumers are in the zone of broker 3, and broker 2 coordinates their groups.
 
 Each event is a generator. It yields once when the consumers may start, and then whenever they must catch up.
 """

@@ -65,7 +65,7 @@ def prepare_events(cluster: Cluster) -> None:
         cluster.kcli("config", "set", "broker/default", f"raudal.client.rack.ranges={ZONE}:127.0.0.0/8")
     cluster.admin.describe_consumer_groups(["suite"], request_timeout=WITHIN_S)["suite"].exception()
     cluster.await_replicas()
-    cluster.transfer("__consumer_offsets", 1)
+    cluster.transfer("__consumer_offsets", 2)
 
 
 def play_event(cluster: Cluster, event: Event, clients: Sequence[Client], rows: Sequence[str]) -> list[Cell]:

@@ -23,16 +23,16 @@ def main(description: str) -> int:
     options = parse(description)
     clients = [CLIENTS[name] for name in options.clients]
     for client in clients:
-        print(f"installed {client.name}" if client.command else "", flush=True)
-    if options.install:
-        return 0
+        # This installs it, so that a download cannot fail in the middle of the run.
+        print(f"{client.name}: {client.command[-1]}", flush=True)
     logs = [log for log in LOGS if log.name in options.rows and (log.has_control or not options.kafka)]
     events = [
         event for event in EVENTS
         if {event.name, event.name + WITH_RACK} & set(options.rows) and (event.has_control or not options.kafka)
     ]
     report, cells = Report("clients-kafka" if options.kafka else "clients"), []
-    with server.folder(options) as work, Cluster(options.programs.resolve(), options.kafka, Path(work)).running() as cluster:
+    programs = options.programs.resolve()
+    with server.folder(options) as work, Cluster(programs, options.kafka, Path(work)).running() as cluster:
         if logs:
             cells += add(report, read_logs(cluster, logs, clients))
         if events:
@@ -88,6 +88,5 @@ def parse(description: str) -> argparse.Namespace:
     parser.add_argument("--kafka", action="store_true", help="start Apache Kafka instead: the control")
     parser.add_argument("--clients", nargs="+", metavar="NAME", choices=CLIENTS, default=CLIENTS, help="%(choices)s")
     parser.add_argument("--rows", nargs="+", metavar="NAME", choices=ROWS, default=ROWS, help="%(choices)s")
-    parser.add_argument("--install", action="store_true", help="only install the clients")
     parser.add_argument("--keep", metavar="FOLDER", help="leave logs and data in this new folder")
     return parser.parse_args()
