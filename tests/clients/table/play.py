@@ -88,6 +88,8 @@ def play_event(cluster: Cluster, event: Event, clients: Sequence[Client], rows: 
             since = time.monotonic()
             for _ in steps:
                 catch_up_with_new_records(cells, topics, PAUSE_S)
+            # The consumers are sent back to the broker that has returned.
+            time.sleep(IDLE_S)
             catch_up_with_new_records(cells, topics, PAUSE_S)
         catch_up(cells, PAUSE_S, to_end=True)
         for cell in cells:

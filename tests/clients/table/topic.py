@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
-from confluent_kafka.admin import NewTopic
+from confluent_kafka.admin import ListOffsetsResultInfo, NewTopic, OffsetSpec
 from suitekit.waiting import eventually
 
 from .cluster import WITHIN_S, Cluster
@@ -82,10 +82,12 @@ class Topic:
         return reader
 
     def end(self) -> int:
-        def watermarks() -> tuple[int, int]:
-            return self.reader.get_watermark_offsets(TopicPartition(self.name, 0), 5)
+        def latest() -> ListOffsetsResultInfo:
+            request = {TopicPartition(self.name, 0): OffsetSpec.latest()}
+            [response] = self.cluster.admin.list_offsets(request, request_timeout=5).values()
+            return response.result()
 
-        return eventually(f"{self.name} has a leader", watermarks, WITHIN_S, ignoring=KafkaException)[1]
+        return eventually(f"{self.name} has a leader", latest, WITHIN_S, ignoring=KafkaException).offset
 
     def served(self) -> list[int]:
         """The offsets of the records that the leader serves."""
