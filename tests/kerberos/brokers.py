@@ -40,7 +40,7 @@ def create_keys():
     extensions = ["-addext", "basicConstraints=CA:FALSE", "-addext", "subjectAltName=DNS:*.example.test"]
     certificates.request("broker.crt", "broker.key", "broker", "-CA", "ca.pem", "-CAkey", "ca.key", *extensions)
     write("broker.pem", run("cat", "broker.key", "broker.crt"))
-    for node in range(1, 6):
+    for node in range(1, 7):
         for service in ("kafka", "HTTP"):
             realms.add(f"{service}/{host(node)}", f"broker-{node}")
 
@@ -137,6 +137,11 @@ def three_brokers():
 @functools.cache
 def one_broker():
     return Cluster([4])
+
+
+@functools.cache
+def aliased_broker():
+    return Cluster([6])
 
 
 @functools.cache

@@ -6,14 +6,16 @@ import contextlib
 import glob
 import os
 import re
+import secrets
 import socket
 import sys
+import textwrap
 import threading
 
 import brokers
 import realms
 import wire
-from brokers import JAAS, kafka, keytab_module, one_broker, principal, three_brokers
+from brokers import CLIENTS, JAAS, aliased_broker, kafka, keytab_module, one_broker, principal, three_brokers
 from clients import (
     BASE,
     JAVA_TLS,
@@ -30,7 +32,7 @@ from clients import (
     with_address,
 )
 from commands import attempt, fails, line_with, run, start, write
-from realms import PARTNER
+from realms import HOME, PARTNER
 from suitekit.launcher import properties
 from suitekit.report import Report
 
@@ -55,6 +57,11 @@ def check(sentence, function, *arguments, **options):
 
 def login_fails(cluster, settings, *parts, prefix=()):
     return fails([*prefix, *kcli(cluster, settings, "topic", "list")], *parts)
+
+
+def indented_config():
+    """The prefix for commands whose krb5.conf is indented as a whole."""
+    return ["env", f"KRB5_CONFIG={write('indented.conf', textwrap.indent(run('cat', 'krb5.conf'), '  '))}"]
 
 
 def without_library():
@@ -133,6 +140,50 @@ def control():
     tickets(kafka(), replayed="Authentication failed")
 
 
+def java_files():
+    """kcli logs in wherever Java does"""
+    def both(cluster, settings, config):
+        java(cluster, settings, config=config)
+        kcli_round_trip(cluster, settings, ["env", f"KRB5_CONFIG={config}"])
+
+    def options(text):
+        return BASE | {"sasl.jaas.config": brokers.module(text)}
+
+    def bootstrap(host):
+        return ana | {"bootstrap.servers": f"{host}:{CLIENTS}"}
+
+    cluster, ana, named = one_broker(), keytab("ana"), f'principal="ana@{HOME}"'
+    check("a broker whose name in reverse DNS differs", both, aliased_broker(), ana, "krb5.conf")
+    realms.config("other", 88, realm=PARTNER, more=f"rdns = false\ndefault_keytab_name = FILE:{os.getcwd()}/ana.keytab")
+    check("a broker whose name is an alias, with rdns = false", both, aliased_broker(), ana, "other.conf")
+    check("an alias in another realm", both, aliased_broker(), keytab("eva", PARTNER) | JAVA_TLS, "other.conf")
+    canonical = {"client.dns.lookup": "resolve_canonical_bootstrap_servers_only"}
+    for name, settings in [
+        ("an IP address", bootstrap("127.0.1.4")),
+        ("a short host name", bootstrap("broker-4")),
+        ("a bootstrap alias with client.dns.lookup", bootstrap("bootstrap.example.test") | canonical),
+        ("renewTGT", options("useTicketCache=true renewTGT=true doNotPrompt=true")),
+        ("useKeyTab with only a ticket cache", options("useKeyTab=true useTicketCache=true")),
+        ("a missing keytab and a ticket cache", options(f'useKeyTab=true keyTab="missing" useTicketCache=true {named}')),
+        ("a keytab and another user's ticket cache",
+         keytab("ana", more=f'useTicketCache=true ticketCache="{realms.kinit("bob", "bob.cache")}"')),
+        ("the default keytab", options(f"useKeyTab=true {named}")),
+        ("a keytab with a prefix", options(f'useKeyTab=true keyTab="ANY:FILE:ana.keytab" {named}')),
+        ("the options for stacked login modules", keytab("ana", more="tryFirstPass=true storePass=true")),
+    ]:
+        check(name, both, cluster, settings, "other.conf")
+    check("unlike Java, kcli also tries the canonical name", kcli_round_trip, cluster, bootstrap("bootstrap.example.test"))
+    with checking("Java's default ticket cache, although krb5.conf names another"):
+        user = secrets.randbelow(10**9) + 10**6
+        prefix = ["unshare", f"--map-user={user}", "env", "--unset", "KRB5CCNAME"]
+        prefix += realms.config("keyring", 88, more="default_ccache_name = MEMORY:empty")
+        path = realms.kinit("ana", f"/tmp/krb5cc_{user}")
+        try:
+            kcli_round_trip(cluster, options("useTicketCache=true"), prefix)
+        finally:
+            os.remove(path)
+
+
 def migration():
     """From Kafka to Raudal, with Kerberos on both sides"""
     source, target, login = kafka(), three_brokers(), keytab("admin")
@@ -207,6 +258,15 @@ def renewal():
         realms.kinit("ana", "brief.cache")
         receive("sixth record")
     consumer.kill()
+    with checking("with renewTGT, it renews the tickets in the cache"):
+        for name in (f"krbtgt/{HOME}", "ana"):
+            realms.kadmin("modprinc", "-maxrenewlife", "1 day", name)
+        renewed = cache(realms.kinit("ana", "renewed.cache", "-l", "8s", "-r", "1h"), "renewTGT=true")
+        consumer = start("renewing-consumer", *kcli(cluster, renewed, "consume", topic, "--from-beginning"))
+        receive("seventh record")
+        expire_and_disconnect()
+        receive("eighth record")
+    consumer.kill()
 
 
 def rotation():
@@ -253,7 +313,12 @@ def client_errors():
             ("clock skew against the broker", ana, realms.yesterday(), "clock skew"),
             ("a KDC that refuses connections", ana, realms.config("refusing", 92), "Cannot contact any KDC"),
             ("a silent KDC", ana, realms.config("silent", 93), "KDC has not responded"),
-            ("an unsupported JAAS option", keytab("ana", more="tryFirstPass=true"), [], "tryFirstPass"),
+            ("an unsupported JAAS option", keytab("ana", more="credsType=both"), [], "credsType"),
+            ("neither a keytab nor a ticket cache", keytab("bob", file="missing", more="useTicketCache=true"), [],
+             "missing.keytab", "kinit"),
+            ("a command that would log in", BASE | {"sasl.kerberos.kinit.cmd": "kinit -kt bob.keytab bob"}, [],
+             "sasl.kerberos.kinit.cmd", "sasl.kerberos.keytab"),
+            ("an indented krb5.conf", ana, indented_config(), "indented.conf", "indentation"),
         ]:
             check(cause, login_fails, cluster, settings, *parts, prefix=prefix)
         with checking("it fails over from two silent KDCs to a third"):
@@ -277,7 +342,7 @@ def server_errors():
         ("a missing library", {}, without_library(), "libgssapi_krb5.so.2", "install"),
         ("a missing keytab", login("missing"), [], "missing.keytab", "No such file"),
         ("a keytab without the principal", login("bob"), [], "bob.keytab has no key for kafka/"),
-        ("an unsupported JAAS option", login("broker-4", "tryFirstPass=true"), [], "tryFirstPass"),
+        ("an unsupported JAAS option", login("broker-4", "credsType=both"), [], "credsType"),
         ("a krb5.conf without default_realm", {}, emptied(["krb5.conf"]), "krb5.conf has no default_realm"),
         ("GSSAPI between brokers", between_nodes("nodes", "inter.broker.protocol"), [], "GSSAPI", "SCRAM"),
         ("GSSAPI between controllers", between_nodes("controller", "controller.protocol"), [], "GSSAPI", "PLAIN"),
@@ -286,6 +351,10 @@ def server_errors():
             options = brokers.configure(node, [node], changes)
             fails([*prefix, *options, "raudal", "check-config", file], *parts)
             quote(fails([*prefix, *options, "raudal", file], *parts))
+    with checking("an indented krb5.conf, with DEFAULT among other rules") as quote:
+        options = brokers.configure(node, [node], {"sasl.kerberos.principal.to.local.rules": "RULE:[2:$1],DEFAULT"})
+        mount = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$KRB5_CONFIG" krb5.conf; exec "$@"', "-"]
+        quote(fails([*indented_config(), *mount, *options, "raudal", "check-config", file], "default_realm", "indentation"))
     cluster = one_broker()
     with checking("an unwritable replay cache, in the log") as quote:
         cluster.restart("KRB5RCACHEDIR=missing")
@@ -297,7 +366,7 @@ def server_errors():
 def main():
     realms.create()
     brokers.create_keys()
-    for section in (server_errors, client_errors, rotation, renewal, raudal, control, migration):
+    for section in (server_errors, client_errors, rotation, renewal, java_files, raudal, control, migration):
         if re.search(sys.argv[1], section.__name__):
             print(f"{section.__doc__} ({section.__name__})")
             try:

@@ -19,8 +19,8 @@ def keytab(user, realm=HOME, file=None, more=""):
     return BASE | {"sasl.jaas.config": keytab_module(file or user, f"{user}@{realm}", more)}
 
 
-def cache(name):
-    return BASE | {"sasl.jaas.config": module(f'useTicketCache=true ticketCache="{name}"')}
+def cache(name, more=""):
+    return BASE | {"sasl.jaas.config": module(f'useTicketCache=true ticketCache="{name}" {more}')}
 
 
 def librdkafka(user, realm=HOME):
@@ -28,7 +28,8 @@ def librdkafka(user, realm=HOME):
 
 
 def address(cluster, settings):
-    return f"{cluster.host}:{TLS if settings['security.protocol'] == 'SASL_SSL' else CLIENTS}"
+    port = TLS if settings["security.protocol"] == "SASL_SSL" else CLIENTS
+    return settings.get("bootstrap.servers", f"{cluster.host}:{port}")
 
 
 def with_address(cluster, settings):
@@ -36,17 +37,17 @@ def with_address(cluster, settings):
 
 
 @functools.cache
-def jvm():
+def jvm(config):
     source = pathlib.Path(__file__).with_name("RoundTrip.java")
-    command = ["java", "-XX:+UseSerialGC", f"-Djava.security.krb5.conf={os.environ['KRB5_CONFIG']}", source]
-    with open("java.log", "w") as log:
+    command = ["java", "-XX:+UseSerialGC", f"-Djava.security.krb5.conf={os.path.abspath(config)}", source]
+    with open("java.log", "a") as log:
         return subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=log, text=True)
 
 
-def java(cluster, settings, error=None, reauthentications=0):
+def java(cluster, settings, error=None, reauthentications=0, config="krb5.conf"):
     write("java.properties", properties(with_address(cluster, settings)))
-    print("java.properties", cluster.new_topic(), reauthentications, file=jvm().stdin, flush=True)
-    outcome = jvm().stdout.readline().strip()
+    print("java.properties", cluster.new_topic(), reauthentications, file=jvm(config).stdin, flush=True)
+    outcome = jvm(config).stdout.readline().strip()
     assert error in outcome if error else outcome == "ok", outcome
     return error and outcome
 

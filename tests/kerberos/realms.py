@@ -13,12 +13,12 @@ LIBRARIES = os.environ["LD_LIBRARY_PATH"]
 DAY_S = 86_400
 
 
-def config(name, *ports, more=""):
+def config(name, *ports, more="", realm=HOME):
     """Writes a krb5.conf, and returns the prefix for commands that use it."""
     kdcs = "\n".join(f"  kdc = 127.0.0.1:{port}" for port in ports)
     path = write(f"{name}.conf", f"""\
 [libdefaults]
-default_realm = {HOME}
+default_realm = {realm}
 dns_lookup_kdc = false
 {more}
 [realms]

@@ -599,8 +599,9 @@ async fn open_bootstrap(
     access: &ConnectionSecurity,
     suspects: &Arc<SuspectBrokers>,
 ) -> Result<BrokerConnection> {
+    let addresses = access.bootstrap_addresses(&config.bootstrap).await;
     let mut dialling = FuturesUnordered::new();
-    let mut left = config.bootstrap.iter();
+    let mut left = addresses.iter();
     let (mut attempts, mut refused) = (Vec::new(), None);
     loop {
         let next = left.next();

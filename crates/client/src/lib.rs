@@ -29,6 +29,7 @@ mod login;
 mod lookup;
 pub mod metadata;
 pub mod mirror_append;
+mod oauth_login;
 mod outages;
 pub mod partitioner;
 pub mod producer;

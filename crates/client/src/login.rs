@@ -4,25 +4,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::kerberos::KerberosInitiator;
-use net::login::{
-    ClientCredentialsGrant, RemoteDocument, SaslAccount, SaslCredential, TokenSource,
-};
+use net::login::{SaslAccount, SaslCredential, TokenSource};
 use parking_lot::Mutex;
 use security::jaas::JaasEntry;
 use security::kerberos::{KerberosKeySource, KerberosLogin};
 use security::sasl::SaslMechanism;
-use security::sasl::bearer::OAuthEndpoint;
+use security::sasl::bearer::SaslExtensions;
+
+use crate::oauth_login::OAuthLoginSettings;
 
 const MECHANISM: &str = "sasl.mechanism";
-const JAAS: &str = "sasl.jaas.config";
+pub(crate) const JAAS: &str = "sasl.jaas.config";
 const USER: &str = "sasl.username";
 const PASSWORD: &str = "sasl.password";
-const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
-const CLIENT_ID: &str = "sasl.oauthbearer.client.credentials.client.id";
-const CLIENT_SECRET: &str = "sasl.oauthbearer.client.credentials.client.secret";
-const SCOPE: &str = "sasl.oauthbearer.scope";
 const SERVICE_NAME: &str = "sasl.kerberos.service.name";
 const KEYTAB: &str = "sasl.kerberos.keytab";
+const KINIT: &str = "sasl.kerberos.kinit.cmd";
 const PRINCIPAL: &str = "sasl.kerberos.principal";
 
 /// The credential that a client presents at each login.
@@ -31,7 +28,7 @@ pub(crate) enum LoginCredential {
     /// A name and a password.
     Password(SaslAccount),
     /// A source of tokens, which may return a new token for each login.
-    Token(Arc<TokenSource>),
+    Token(Arc<TokenSource>, SaslExtensions),
     /// A token that the application has given, and may replace.
     GivenToken(Arc<Mutex<SaslAccount>>),
     /// A source of Kerberos tickets.
@@ -48,34 +45,38 @@ impl LoginCredential {
         host: &str,
         api_timeout: Duration,
     ) -> Result<SaslCredential, net::login::Error> {
-        Ok(SaslCredential::Account(match self {
-            Self::Password(account) => account.clone(),
-            Self::GivenToken(account) => account.lock().clone(),
-            Self::Token(source) => SaslAccount {
-                mechanism: SaslMechanism::OAuthBearer,
-                user: String::new(),
-                // Most clients have a password, and their tasks would be larger by this future.
-                password: Box::pin(source.token()).await?,
-                is_delegation: false,
-            },
-            Self::Kerberos(initiator) => {
-                return Box::pin(initiator.credential(host, api_timeout)).await;
+        match self {
+            Self::Password(account) => Ok(account.into()),
+            Self::GivenToken(account) => Ok(SaslCredential::Account(account.lock().clone())),
+            Self::Token(source, extensions) => {
+                let account = SaslAccount {
+                    mechanism: SaslMechanism::OAuthBearer,
+                    user: String::new(),
+                    // Most clients have a password, and their tasks would be larger by this future.
+                    password: Box::pin(source.token()).await?,
+                    is_delegation: false,
+                };
+                Ok(SaslCredential::Bearer(account, extensions.clone()))
             }
-        }))
+            Self::Kerberos(initiator) => Box::pin(initiator.credential(host, api_timeout)).await,
+        }
     }
 
     /// What was shown is refused.
     pub(crate) fn is_refused(&self) {
-        if let Self::Token(source) = self {
+        if let Self::Token(source, _) = self {
             source.forget();
         }
     }
 }
 
-/// The values in the order in which they were set: a later one wins, also over a part of `sasl.jaas.config`.
+/// The values in the order in which they were set: a later one wins, also over the user or password in
+/// `sasl.jaas.config`.
 #[derive(Clone, Default)]
 pub(crate) struct SaslClientSettings {
     values: Vec<(&'static str, String)>,
+    /// The token endpoints that need no TLS.
+    pub(crate) allowed_urls: String,
 }
 
 /// What the values say so far.
@@ -86,16 +87,11 @@ struct Parts {
     password: Option<String>,
     /// The user is the id of a delegation token.
     is_delegation: bool,
-    token_url: Option<String>,
-    client_id: Option<String>,
-    client_secret: Option<String>,
-    scope: Option<String>,
     jaas: Option<JaasEntry>,
     service_name: Option<String>,
     keytab: Option<String>,
     principal: Option<String>,
-    /// The `ssl.*` options of the line, which are about the server that makes tokens.
-    trust: Vec<(String, String)>,
+    kinit_command: Option<String>,
 }
 
 impl SaslClientSettings {
@@ -107,14 +103,14 @@ impl SaslClientSettings {
             JAAS => JAAS,
             USER => USER,
             PASSWORD => PASSWORD,
-            TOKEN_URL => TOKEN_URL,
-            CLIENT_ID | "sasl.oauthbearer.client.id" => CLIENT_ID,
-            CLIENT_SECRET | "sasl.oauthbearer.client.secret" => CLIENT_SECRET,
-            SCOPE => SCOPE,
             SERVICE_NAME => SERVICE_NAME,
             KEYTAB => KEYTAB,
             PRINCIPAL => PRINCIPAL,
-            _ => return false,
+            KINIT => KINIT,
+            _ => match OAuthLoginSettings::key(key) {
+                Some(key) => key,
+                None => return false,
+            },
         };
         self.values.push((key, value.to_owned()));
         true
@@ -150,7 +146,12 @@ impl SaslClientSettings {
             ));
         }
         if mechanism == SaslMechanism::OAuthBearer {
-            return parts.tokens().map(Arc::new).map(LoginCredential::Token);
+            let settings = OAuthLoginSettings {
+                values: &self.values,
+                jaas: parts.jaas.as_ref(),
+            };
+            let source = Arc::new(settings.token_source(&self.allowed_urls)?);
+            return Ok(LoginCredential::Token(source, settings.extensions()?));
         }
         let has_jaas = self.keys().any(|key| key == JAAS);
         let given = |part: Option<String>, key: &str, option: &str| match part {
@@ -182,14 +183,12 @@ impl SaslClientSettings {
                     parts.is_delegation = false;
                 }
                 PASSWORD => parts.password = Some(value.clone()),
-                TOKEN_URL => parts.token_url = Some(value.clone()),
-                CLIENT_ID => parts.client_id = Some(value.clone()),
-                CLIENT_SECRET => parts.client_secret = Some(value.clone()),
-                SCOPE => parts.scope = Some(value.clone()),
                 SERVICE_NAME => parts.service_name = Some(value.trim().to_owned()),
                 KEYTAB => parts.keytab = Some(value.trim().to_owned()),
                 PRINCIPAL => parts.principal = Some(value.trim().to_owned()),
-                _ => parts.take_jaas(value)?,
+                KINIT => parts.kinit_command = Some(value.clone()),
+                JAAS => parts.take_jaas(value)?,
+                _ => {}
             }
         }
         Ok(parts)
@@ -204,12 +203,6 @@ impl Parts {
         self.is_delegation = is_delegation.is_some_and(|it| it.eq_ignore_ascii_case("true"));
         self.user = option("username").or(self.user.take());
         self.password = option("password").or(self.password.take());
-        self.client_id = option("clientId").or(self.client_id.take());
-        self.client_secret = option("clientSecret").or(self.client_secret.take());
-        self.scope = option("scope").or(self.scope.take());
-        let trust = jaas.options_after("ssl.");
-        let trust = trust.map(|(name, value)| (format!("ssl.{name}"), value.to_owned()));
-        self.trust = trust.collect();
         self.jaas = Some(jaas);
         Ok(())
     }
@@ -233,40 +226,36 @@ impl Parts {
                 .with_service_name(self.service_name.as_deref())
         });
         let login = login.map_err(|reason| format!("{JAAS}: {reason}"))?;
+        let keytab = self.keytab.filter(|path| !path.is_empty());
+        let sources = keytab.map_or(login.sources, |path| {
+            vec![KerberosKeySource::Keytab(Some(path))]
+        });
+        let has_keytab = matches!(sources.first(), Some(KerberosKeySource::Keytab(_)));
+        // Java runs the command only to renew a ticket.
+        if self.jaas.is_none()
+            && !has_keytab
+            && self.kinit_command.as_deref().is_some_and(may_log_in)
+        {
+            return Err(format!(
+                "{KINIT} is not supported, because no configured command is run: set {KEYTAB} and \
+                 {PRINCIPAL}, or remove it to use the ticket cache of kinit"
+            ));
+        }
         Ok(KerberosLogin {
             principal: self.principal.or(login.principal),
-            keys: self.keytab.map_or(login.keys, KerberosKeySource::Keytab),
+            sources,
             ..login
         })
     }
+}
 
-    /// Where the client gets its tokens.
-    fn tokens(self) -> Result<TokenSource, String> {
-        let given = |text: Option<String>| text.filter(|text| !text.trim().is_empty());
-        let url = given(self.token_url).ok_or_else(|| {
-            format!(
-                "{TOKEN_URL} is missing: set it to the URL of the OAuth token endpoint, or to a \
-                 file that contains a token, such as file:/run/token"
-            )
-        })?;
-        let location =
-            OAuthEndpoint::parse(&url).map_err(|error| format!("{TOKEN_URL}: {error}"))?;
-        let needed = |text: Option<String>, key: &str, option: &str| {
-            let missing = || format!("{key} is missing: set it, or {option} in {JAAS}");
-            given(text).ok_or_else(missing)
-        };
-        let grant = match &location {
-            OAuthEndpoint::File(_) => None,
-            _ if location.is_service_account() => None,
-            OAuthEndpoint::Web(_) => Some(ClientCredentialsGrant {
-                client_id: needed(self.client_id, CLIENT_ID, "clientId")?,
-                client_secret: needed(self.client_secret, CLIENT_SECRET, "clientSecret")?,
-                scope: given(self.scope),
-            }),
-        };
-        let remote = RemoteDocument::new(location, &self.trust);
-        let remote = remote.map_err(|error| format!("{JAAS}: {error}"))?;
-        Ok(TokenSource::new(remote, grant))
+/// Whether librdkafka's command may get a ticket, and so decide who logs in. Users disable it with `true`, `:` or `echo`.
+fn may_log_in(command: &str) -> bool {
+    let mut words = command.split_whitespace();
+    match words.next().and_then(|path| path.rsplit('/').next()) {
+        None | Some("true" | ":" | "echo") => command.contains(['|', ';', '&']),
+        Some("kinit") => words.any(|word| word != "-R"),
+        Some(_) => true,
     }
 }
 
@@ -332,8 +321,6 @@ mod tests {
         let error = |values: &[(&str, &str)]| login(values).proof().expect_err("refused");
         let kerberos = error(&[("sasl.mechanism", "GSSAPI"), (JAAS, ALICE)]);
         assert!(kerberos.contains("Krb5LoginModule"));
-        let renewing = "Krb5LoginModule required useTicketCache=true renewTGT=true;";
-        assert!(error(&[(JAAS, renewing)]).contains("renewTGT"));
         let unknown = error(&[("sasl.mechanism", "NTLM"), (JAAS, ALICE)]);
         assert!(unknown.contains("NTLM") && unknown.contains("SCRAM-SHA-512"));
         assert!(error(&[(JAAS, ALICE)]).starts_with("sasl.mechanism is missing"));
@@ -371,33 +358,24 @@ mod tests {
     }
 
     #[test]
-    fn a_token_comes_from_a_file_or_from_a_server_that_knows_the_client() {
-        const URL: (&str, &str) = (TOKEN_URL, "https://id.example.com/token");
-        let bearer = |values: &[(&str, &str)]| {
-            let all = [&[("sasl.mechanism", "OAUTHBEARER")], values].concat();
-            login(&all).proof().map(|proof| format!("{proof:?}"))
+    fn a_kinit_command_is_refused_if_it_would_decide_who_logs_in() {
+        let is_refused = |command, more: (&str, &str)| {
+            let proof = login(&[(SERVICE_NAME, "kafka"), (KINIT, command), more]).proof();
+            proof.is_err_and(|error| error.starts_with(KINIT))
         };
-        assert!(
-            bearer(&[(TOKEN_URL, "file:/run/token")]).is_ok_and(|it| it.contains("/run/token"))
-        );
-        let line = "org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required clientId=\"app\" \
-                    clientSecret=\"hunter2\" ssl.truststore.type=\"PEM\" ssl.truststore.location=\"/ca.pem\";";
-        let java = bearer(&[URL, (JAAS, line)]).expect("a source");
-        assert!(java.contains("app") && java.contains("/ca.pem") && !java.contains("hunter2"));
-        let id = ("sasl.oauthbearer.client.id", "app");
-        assert!(bearer(&[URL, id, (CLIENT_SECRET, "x")]).is_ok());
-        for (values, key) in [
-            (&[][..], TOKEN_URL),
-            (&[URL], CLIENT_ID),
-            (&[URL, id], CLIENT_SECRET),
-            (&[(TOKEN_URL, "http://id.example.com/token")], "without TLS"),
+        let (cache, keytab) = ((PRINCIPAL, "ana"), (KEYTAB, "ana.keytab"));
+        for command in [
+            "kinit -kt a.keytab a",
+            "echo secret | kinit a",
+            "/opt/login.sh",
         ] {
-            let error = bearer(values).expect_err(key);
-            assert!(error.contains(key), "{error}");
+            assert!(
+                is_refused(command, cache) && !is_refused(command, keytab),
+                "{command}"
+            );
         }
-        assert_eq!(
-            login(&[("sasl.mechanism", "OAUTHBEARER"), URL]).lacks_password_of(),
-            None
-        );
+        for command in ["", "/usr/bin/kinit", "kinit -R", "echo skipped", "true"] {
+            assert!(!is_refused(command, cache), "{command}");
+        }
     }
 }

@@ -12,6 +12,7 @@ use crate::login::{LoginCredential, SaslClientSettings};
 use crate::{Address, Error, Result, SettingError};
 
 const PROTOCOL: &str = "security.protocol";
+const DNS_LOOKUP: &str = "client.dns.lookup";
 const VERIFICATION: &str = "enable.ssl.certificate.verification";
 
 /// librdkafka's keys, each with the Java key that means the same.
@@ -22,6 +23,20 @@ const LIBRDKAFKA_KEYS: [(&str, &str); 5] = [
     ("ssl.certificate.pem", "ssl.keystore.certificate.chain"),
     ("ssl.key.pem", "ssl.keystore.key"),
 ];
+
+/// A TLS setting of Java or of librdkafka, in Java's words.
+pub(crate) fn java_tls_setting(key: &str, value: &str) -> (String, String) {
+    let alias = LIBRDKAFKA_KEYS.iter().find(|(alias, _)| *alias == key);
+    let value = match (key, value.trim()) {
+        // librdkafka's words for the system's issuers, and for no check of the host name.
+        ("ssl.ca.location", "probe") | ("ssl.endpoint.identification.algorithm", "none") => "",
+        _ => value,
+    };
+    (
+        alias.map_or(key, |(_, java)| java).to_owned(),
+        value.to_owned(),
+    )
+}
 
 /// `security.protocol`, and the `ssl.*` and `sasl.*` keys of a client. By default connections are not encrypted, and
 /// there is no login.
@@ -67,6 +82,7 @@ const LIBRDKAFKA_KEYS: [(&str, &str); 5] = [
 pub struct Security {
     is_encrypted: bool,
     has_login: bool,
+    resolves_bootstrap: bool,
     login: SaslClientSettings,
     /// Replaces `login`.
     account: Option<SaslAccount>,
@@ -84,9 +100,26 @@ pub(crate) struct ConnectionSecurity {
     pub(crate) reroute: Option<(Address, Address)>,
     /// Whether the bootstrap addresses are those of controllers.
     pub(crate) is_to_controllers: bool,
+    /// `client.dns.lookup=resolve_canonical_bootstrap_servers_only`.
+    pub(crate) resolves_bootstrap: bool,
 }
 
 impl ConnectionSecurity {
+    /// The addresses to dial. An alias is not in the brokers' principals and certificates, so `client.dns.lookup` can put
+    /// the names behind it first.
+    pub(crate) async fn bootstrap_addresses(&self, configured: &[Address]) -> Vec<Address> {
+        let mut addresses = Vec::new();
+        for address in configured.iter().filter(|_| self.resolves_bootstrap) {
+            let host = address.host.clone();
+            let names = tokio::task::spawn_blocking(move || net::dns::canonical_names(&host));
+            let names = names.await.unwrap_or_default().into_iter();
+            addresses.extend(names.map(|name| Address::new(name, address.port)));
+        }
+        addresses.retain(|address| !configured.contains(address));
+        addresses.extend_from_slice(configured);
+        addresses
+    }
+
     /// Adds the probable reason if the very first request of a client breaks its connection: a port that wants a login
     /// tells its versions to all, and closes the connection at anything else.
     pub(crate) fn explain(&self, error: Error) -> Error {
@@ -110,10 +143,14 @@ impl ConnectionSecurity {
 impl Security {
     /// The keys that [`Security::set`] knows.
     pub const KEYS: &[&str] = &[
+        DNS_LOOKUP,
         VERIFICATION,
+        "https.ca.location",
+        "https.ca.pem",
         PROTOCOL,
         "sasl.jaas.config",
         "sasl.kerberos.keytab",
+        "sasl.kerberos.kinit.cmd",
         "sasl.kerberos.principal",
         "sasl.kerberos.service.name",
         "sasl.mechanism",
@@ -122,6 +159,8 @@ impl Security {
         "sasl.oauthbearer.client.credentials.client.secret",
         "sasl.oauthbearer.client.id",
         "sasl.oauthbearer.client.secret",
+        "sasl.oauthbearer.extensions",
+        "sasl.oauthbearer.header.urlencode",
         "sasl.oauthbearer.scope",
         "sasl.oauthbearer.token.endpoint.url",
         "sasl.password",
@@ -147,43 +186,45 @@ impl Security {
         "ssl.truststore.type",
     ];
 
-    /// Sets the value of one of Kafka's keys. Values of the other keys than `security.protocol` are checked
-    /// when a client connects.
+    /// Sets the value of one of Kafka's keys. The values of the `ssl.*` and `sasl.*` keys are checked when a client
+    /// connects.
     ///
     /// # Errors
-    /// The key is not in [`Security::KEYS`], or Kafka has no such protocol.
+    /// The key is not in [`Security::KEYS`], or Kafka has no such protocol or kind of DNS lookup.
     pub fn set(&mut self, key: &str, value: &str) -> Result<(), SettingError> {
+        let unsupported = || SettingError::NotYet {
+            key: key.to_owned(),
+            value: value.to_owned(),
+        };
         if key == PROTOCOL {
             (self.is_encrypted, self.has_login) = match value.trim().to_ascii_uppercase().as_str() {
                 "PLAINTEXT" => (false, false),
                 "SSL" => (true, false),
                 "SASL_PLAINTEXT" => (false, true),
                 "SASL_SSL" => (true, true),
-                _ => {
-                    return Err(SettingError::NotYet {
-                        key: key.to_owned(),
-                        value: value.to_owned(),
-                    });
-                }
+                _ => return Err(unsupported()),
+            };
+        } else if key == DNS_LOOKUP {
+            self.resolves_bootstrap = match value.trim().to_ascii_lowercase().as_str() {
+                "resolve_canonical_bootstrap_servers_only" => true,
+                // Kafka before 3.0 also has `default`.
+                "use_all_dns_ips" | "default" | "" => false,
+                _ => return Err(unsupported()),
             };
         } else if self.login.set(key, value) {
             // It was one of its keys.
         } else if Self::KEYS.contains(&key) {
-            let alias = LIBRDKAFKA_KEYS.iter().find(|(alias, _)| *alias == key);
-            let value = match (key, value.trim()) {
-                // librdkafka's words for the system's issuers, and for no check of the host name.
-                ("ssl.ca.location", "probe")
-                | ("ssl.endpoint.identification.algorithm", "none") => "",
-                _ => value,
-            };
-            self.values.insert(
-                alias.map_or(key, |(_, java)| java).to_owned(),
-                value.to_owned(),
-            );
+            self.values.extend([java_tls_setting(key, value)]);
         } else {
             return Err(SettingError::UnknownKey(key.to_owned()));
         }
         Ok(())
+    }
+
+    /// Allows the token endpoint to be one of these comma-separated URLs, even with `http://` on another machine. Java has
+    /// this list in the system property `org.apache.kafka.sasl.oauthbearer.allowed.urls`.
+    pub fn allow_oauth_urls(&mut self, urls: &str) {
+        urls.clone_into(&mut self.login.allowed_urls);
     }
 
     /// Logs in with this OAUTHBEARER token, whatever the `sasl.*` keys say. Only
@@ -240,6 +281,7 @@ impl Security {
             tls: self.connector().await?,
             reroute: None,
             is_to_controllers: false,
+            resolves_bootstrap: self.resolves_bootstrap,
         })
     }
 

@@ -52,7 +52,8 @@ impl KerberosServerConfig {
             .map_err(|error| format!("it {error}"))
             .and_then(|jaas| KerberosLogin::from_jaas(&jaas)?.with_service_name(find(SERVICE_NAME)))
             .map_err(wrong)?;
-        let (Some(principal), KerberosKeySource::Keytab(keytab)) = (login.principal, login.keys)
+        let (Some(principal), Some(KerberosKeySource::Keytab(Some(keytab)))) =
+            (login.principal, login.sources.into_iter().next())
         else {
             return Err(incomplete());
         };
@@ -108,12 +109,12 @@ mod tests {
     #[test]
     fn kerberos_options_that_cannot_act_are_refused_by_name() {
         for (option, more, expected) in [
-            ("tryFirstPass=true", "", "option tryFirstPass"),
+            ("credsType=both", "", "option credsType"),
             ("keytab=x", "", "option keytab"),
-            ("keyTab=\"\"", "", "needs the option keyTab"),
+            ("keyTab=\"\"", "", "keytab and principal"),
             ("principal=\"\"", "", "keytab and principal"),
             (
-                "useKeyTab=false useTicketCache=true",
+                "useKeyTab=false keyTab=\"\" useTicketCache=true",
                 "",
                 "keytab and principal",
             ),

@@ -142,6 +142,28 @@ impl OAuthBearerConfig {
         })
     }
 
+    /// Checks a JWKS URL without TLS against the JVM option that allows it.
+    ///
+    /// # Errors
+    /// The option does not list it.
+    pub(crate) fn check_allowed(&self, allowed_urls: &str) -> Result<(), StartupProblem> {
+        self.keys.check_allowed(allowed_urls).map_err(|reason| {
+            let remedy = "use https://, or list the URL if this is a development set-up";
+            StartupProblem::new(KEYS_URL, Some(&self.keys.to_string()), reason, remedy)
+        })
+    }
+
+    /// A warning if the keys are fetched over a network without TLS.
+    pub(crate) fn exposed_keys_warning(&self, listener: &str) -> Option<StartupWarning> {
+        let message = format!(
+            "listener {listener} fetches its keys without TLS, so anybody who can modify that traffic can \
+             authenticate as any user"
+        );
+        self.keys
+            .is_exposed()
+            .then(|| StartupWarning::new(KEYS_URL, message))
+    }
+
     /// A warning if anybody can authenticate, or may be able to.
     ///
     /// # Errors
@@ -230,7 +252,7 @@ impl<'p> Reader<'p> {
             );
             return Err(StartupProblem::new(KEYS_URL, None, reason, REMEDY));
         };
-        OAuthEndpoint::parse(text).map_err(|error| {
+        OAuthEndpoint::parse_any(text).map_err(|error| {
             // A password may stand in it.
             let shown = (error != OAuthEndpointError::Secret).then_some(text);
             StartupProblem::new(&name, shown.or(Some("[hidden]")), error.to_string(), REMEDY)
@@ -435,10 +457,6 @@ mod tests {
     #[test]
     fn what_would_let_strangers_in_is_refused() {
         for (line, reason) in [
-            (
-                "sasl.oauthbearer.jwks.endpoint.url=http://id.example.com/keys",
-                "without TLS",
-            ),
             (
                 "sasl.oauthbearer.jwks.endpoint.url=https://a:s3cret@id.example.com/",
                 "must not contain a user name",

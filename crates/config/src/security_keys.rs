@@ -21,29 +21,61 @@ const PREFIXES: [&str; 11] = [
     "super.users",
 ];
 
-/// Keys, or their prefixes, that may have any value.
-const INERT: [&str; 23] = [
-    // The renewal of tickets, which is up to the library, and a server's rules in a file that clients share with it.
+/// Keys, or their prefixes, that may have any value on a server.
+const INERT_ON_SERVERS: [&str; 8] = [
+    // The renewal of tickets, of which a server has none.
     "sasl.kerberos.",
     // For a node that logs in with OAUTHBEARER, which is rejected itself.
     "sasl.oauthbearer.assertion.",
     "sasl.oauthbearer.client.",
+    "sasl.oauthbearer.header.urlencode",
     "sasl.oauthbearer.jwt.retriever.class",
+    "sasl.oauthbearer.method",
     "sasl.oauthbearer.scope",
     "sasl.oauthbearer.token.endpoint.url",
+];
+
+/// The same for a client.
+const INERT_ON_CLIENTS: [&str; 20] = [
+    // When tickets are renewed.
+    "sasl.kerberos.min.time.before.relogin",
+    "sasl.kerberos.ticket.renew.",
+    // Details of an assertion. The keys that make a client send one are rejected.
+    "sasl.oauthbearer.assertion.algorithm",
+    "sasl.oauthbearer.assertion.claim.aud",
+    "sasl.oauthbearer.assertion.claim.exp.seconds",
+    "sasl.oauthbearer.assertion.claim.jti.include",
+    "sasl.oauthbearer.assertion.claim.nbf.seconds",
+    "sasl.oauthbearer.assertion.claim.sub",
+    "sasl.oauthbearer.assertion.jwt.template.file",
+    "sasl.oauthbearer.assertion.private.key.passphrase",
+    "sasl.oauthbearer.assertion.template.file",
+    // librdkafka's choice between the token endpoint and a callback of the application.
+    "sasl.oauthbearer.method",
+    // For a server, in a file that clients share with it.
+    "sasl.enabled.mechanisms",
+    "sasl.kerberos.principal.to.local.rules",
+    "sasl.mechanism.controller.protocol",
+    "sasl.mechanism.inter.broker.protocol",
+    "sasl.oauthbearer.allow.unverified.",
+    "sasl.oauthbearer.expected.",
+    "sasl.oauthbearer.scope.claim.name",
+    "sasl.server.callback.handler.class",
+];
+
+/// The same for both.
+const INERT: [&str; 15] = [
     // For a server that checks tokens, in a file that clients share with it.
     "sasl.oauthbearer.clock.skew.seconds",
     "sasl.oauthbearer.jwks.",
     "sasl.oauthbearer.sub.claim.name",
     "ssl.client.auth",
     "ssl.principal.mapping.rules",
-    // Timeouts, sizes and encodings.
+    // Timeouts and sizes.
     "sasl.login.connect.timeout.ms",
     "sasl.login.read.timeout.ms",
     "sasl.login.refresh.",
     "sasl.login.retry.",
-    "sasl.oauthbearer.header.urlencode",
-    "sasl.oauthbearer.method",
     "sasl.server.max.receive.size",
     // A keystore may always change its names at run time.
     "ssl.allow.",
@@ -74,8 +106,11 @@ const KAFKA_CLASSES: &[&str] = &[
     "kerberos.KerberosClientCallbackHandler",
     "kerberos.KerberosLogin",
     "oauthbearer.BrokerJwtValidator",
+    "oauthbearer.ClientCredentialsJwtRetriever",
     "oauthbearer.ClientJwtValidator",
+    "oauthbearer.DefaultJwtRetriever",
     "oauthbearer.DefaultJwtValidator",
+    "oauthbearer.FileJwtRetriever",
     "oauthbearer.OAuthBearerLoginCallbackHandler",
     "oauthbearer.OAuthBearerLoginModule",
     "oauthbearer.OAuthBearerValidatorCallbackHandler",
@@ -125,13 +160,15 @@ pub fn dynamic_listener_of(name: &str) -> Option<&str> {
     is_applied.then_some(listener)
 }
 
-/// The values that ask for what Raudal does anyway: Kafka's own classes and Java's own algorithms.
+/// The values that ask for what Raudal does anyway: Kafka's own classes, Java's own algorithms and librdkafka's defaults.
 fn is_built_in(key: &str, value: &str) -> bool {
     value.is_empty()
         || (key.ends_with(".class") && is_kafka_class(value))
         || (key == "ssl.trustmanager.algorithm"
             && ["PKIX", "SunPKIX", "SunX509", "X509"].contains(&value))
         || (key == "ssl.provider" && value == "SunJSSE")
+        || (key == "sasl.oauthbearer.grant.type" && value == "client_credentials")
+        || (key == "sasl.oauthbearer.metadata.authentication.type" && value == "none")
 }
 
 fn is_kafka_class(class: &str) -> bool {
@@ -194,11 +231,21 @@ pub fn is_about_security(name: &str) -> bool {
             .is_some_and(|known| known.kind() == ConfigType::Password)
 }
 
-/// Whether a server or a client that does not act on this security key may go on without it.
+/// Whether a server that does not act on this security key may go on without it.
 #[must_use]
 pub fn may_be_ignored(name: &str, value: &str) -> bool {
+    is_inert(&INERT_ON_SERVERS, name, value)
+}
+
+/// Whether a client that does not act on this security key may go on without it.
+#[must_use]
+pub fn client_may_ignore(name: &str, value: &str) -> bool {
+    is_inert(&INERT_ON_CLIENTS, name, value)
+}
+
+fn is_inert(own: &[&str], name: &str, value: &str) -> bool {
     let key = unprefixed(name);
-    INERT.iter().any(|inert| key.starts_with(inert)) || is_built_in(key, value.trim())
+    INERT.iter().chain(own).any(|inert| key.starts_with(inert)) || is_built_in(key, value.trim())
 }
 
 #[cfg(test)]
@@ -252,6 +299,41 @@ mod tests {
                 .starts_with(handler)
         );
         start("principal.builder.class=org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder").unwrap();
+    }
+
+    #[test]
+    fn a_client_ignores_no_key_that_selects_its_credentials() {
+        let retriever = |class| {
+            format!(
+                "oauthbearer.jwt.retriever.class={KAFKA_PACKAGE}oauthbearer.{class}JwtRetriever"
+            )
+        };
+        for (line, is_ignored) in [
+            ("kerberos.ticket.renew.jitter=0.1", true),
+            ("kerberos.keytab.file=a.keytab", false),
+            ("oauthbearer.assertion.algorithm=RS256", true),
+            ("oauthbearer.assertion.claim.iss=app", false),
+            ("oauthbearer.assertion.file=/assertion", false),
+            ("oauthbearer.assertion.private.key.pem=key", false),
+            ("oauthbearer.client.credentials.id=app", false),
+            ("oauthbearer.config=principal=ana", false),
+            ("oauthbearer.expected.audience=kafka", true),
+            ("oauthbearer.grant.type=client_credentials", true),
+            (
+                "oauthbearer.grant.type=urn:ietf:params:oauth:grant-type:jwt-bearer",
+                false,
+            ),
+            ("oauthbearer.metadata.authentication.type=azure_imds", false),
+            (&retriever("ClientCredentials"), true),
+            (&retriever("JwtBearer"), false),
+        ] {
+            let (key, value) = line.split_once('=').unwrap();
+            assert_eq!(
+                client_may_ignore(&format!("sasl.{key}"), value),
+                is_ignored,
+                "{line}"
+            );
+        }
     }
 
     #[test]

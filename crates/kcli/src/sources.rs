@@ -191,6 +191,7 @@ impl SettingSources {
             }
         }
         self.reject_unsupported(security)?;
+        security.allow_oauth_urls(&jvm_options::allowed_oauth_urls(&LocalSystem));
         self.apply_jaas_file(security)
     }
 
@@ -219,7 +220,7 @@ impl SettingSources {
                 || (key.starts_with("sasl.") && security.has_login());
             matters
                 && !Security::KEYS.contains(&&**key)
-                && !security_keys::may_be_ignored(key, value)
+                && !security_keys::client_may_ignore(key, value)
         };
         self.settings.iter().find(is_unsupported).map_or(
             Ok(()),

@@ -24,6 +24,7 @@
 pub mod budget;
 mod buffers;
 pub mod client;
+pub mod dns;
 mod frames;
 pub mod http_client;
 pub mod kerberos;

@@ -8,6 +8,8 @@ mod words;
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use security::sasl::bearer::OAuthEndpoint;
+
 use crate::problem::StartupProblem;
 use crate::providers::ProviderEnvironment;
 use crate::text;
@@ -101,6 +103,16 @@ pub fn kerberos_config_file(system: &dyn ProviderEnvironment) -> Option<String> 
     let options = JvmOptions::read(system);
     let path = options.get("java.security.krb5.conf");
     path.filter(|path| !path.is_empty()).map(str::to_owned)
+}
+
+/// The list of OAuth URLs that may be called without TLS.
+#[must_use]
+pub fn allowed_oauth_urls(system: &dyn ProviderEnvironment) -> String {
+    let options = JvmOptions::read(system);
+    options
+        .get(OAuthEndpoint::ALLOWED_URLS)
+        .unwrap_or_default()
+        .to_owned()
 }
 
 /// The path in an option that takes a URL. A second `=` tells Java to read no other file.

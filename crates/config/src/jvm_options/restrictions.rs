@@ -3,7 +3,7 @@
 use security::sasl::SaslMechanism;
 use security::sasl::bearer::OAuthEndpoint;
 
-use super::{JvmOptions, file_path, read_file};
+use super::{JvmOptions, allowed_oauth_urls, file_path, read_file};
 use crate::problem::{StartupProblem, StartupProblems};
 use crate::properties::Properties;
 use crate::providers::ProviderEnvironment;
@@ -59,7 +59,7 @@ impl TrustSource {
 /// Checks the options in a node's environment.
 ///
 /// # Errors
-/// Each option that would restrict access to Kafka with this configuration.
+/// Each option that would restrict access to Kafka with this configuration, and a JWKS URL without TLS that no option allows.
 pub fn check_server(
     config: &ServerConfig,
     system: &dyn ProviderEnvironment,
@@ -106,7 +106,13 @@ pub fn check_server(
         has_https_provider,
         tls: outgoing.or(tls::is_used(properties).then_some(TrustSource::Truststore)),
     };
-    let problems = usage.check(system);
+    let mut problems = usage.check(system);
+    let allowed_urls = allowed_oauth_urls(system);
+    let mut tokens = config
+        .logins
+        .values()
+        .filter_map(|login| login.tokens.as_ref());
+    problems.extend(tokens.find_map(|tokens| tokens.check_allowed(&allowed_urls).err()));
     if problems.is_empty() {
         Ok(())
     } else {
@@ -114,15 +120,14 @@ pub fn check_server(
     }
 }
 
-/// A warning for each option that would restrict which brokers a Java client trusts. `get` returns the client's settings.
-/// These are not errors, because a shell's options are often meant for other Java programs.
+/// A warning for each option that would restrict which brokers a Java client trusts, or change its Kerberos login. `get`
+/// returns the client's settings. These are not errors, because a shell's options are often meant for other Java programs.
 pub fn client_warnings<'a>(
     get: impl Fn(&str) -> Option<&'a str>,
     system: &dyn ProviderEnvironment,
 ) -> Vec<String> {
-    if !get("security.protocol").is_some_and(|protocol| protocol.to_uppercase().contains("SSL")) {
-        return Vec::new();
-    }
+    let protocol = get("security.protocol").unwrap_or_default().to_uppercase();
+    let mechanism = get("sasl.mechanism").or_else(|| get("sasl.mechanisms"));
     let mut stores = TRUSTSTORES
         .into_iter()
         .chain(["ssl.ca.location", "ssl.ca.pem"])
@@ -130,12 +135,13 @@ pub fn client_warnings<'a>(
     let usage = SecurityUsage {
         is_server: false,
         has_sasl: false,
-        has_kerberos: false,
+        has_kerberos: protocol.contains("SASL")
+            && mechanism.is_none_or(|name| name.eq_ignore_ascii_case("GSSAPI")),
         has_https_provider: get("sasl.oauthbearer.token.endpoint.url")
             .is_some_and(|url| url.starts_with("https:")),
-        tls: Some(TrustSource::new(
-            stores.any(|store| !store.trim().is_empty()),
-        )),
+        tls: protocol
+            .contains("SSL")
+            .then(|| TrustSource::new(stores.any(|store| !store.trim().is_empty()))),
     };
     usage
         .check(system)
@@ -209,6 +215,8 @@ impl SecurityUsage {
             "java.security.krb5.kdc" | "java.security.krb5.realm" => {
                 self.has_kerberos.then_some("name the realm in the file of java.security.krb5.conf")
             }
+            "sun.security.krb5.principal" => (self.has_kerberos && !self.is_server)
+                .then_some("replace it with the option principal in sasl.jaas.config"),
             _ if self.tls.is_none() || (name.starts_with("jdk.tls.server.") && !self.is_server) => None,
             // Java consults CRL distribution points and OCSP responders only with this option.
             "com.sun.net.ssl.checkRevocation" if value.eq_ignore_ascii_case("false") => None,

@@ -56,6 +56,42 @@ fn jvm_options_have_javas_precedence_quoting_and_files() {
 }
 
 #[test]
+fn a_kerberos_client_names_the_options_that_it_ignores() {
+    let options = "-Dsun.security.krb5.principal=ana -Djava.security.krb5.realm=A";
+    let system = FakeSystem::new(&[("KAFKA_OPTS", options)], &[]);
+    for (mechanism, count) in [("GSSAPI", 2), ("PLAIN", 0)] {
+        let get = |key: &str| match key {
+            "security.protocol" => Some("SASL_PLAINTEXT"),
+            "sasl.mechanism" => Some(mechanism),
+            _ => None,
+        };
+        assert_eq!(client_warnings(get, &system).len(), count);
+    }
+}
+
+#[test]
+fn a_jwks_url_without_tls_must_be_listed_exactly() {
+    let file = "listeners=SASL_PLAINTEXT://localhost:1\nsasl.enabled.mechanisms=OAUTHBEARER\n\
+                sasl.oauthbearer.jwks.endpoint.url=http://id.test:8080/keys\n\
+                sasl.oauthbearer.expected.issuer=id\nsasl.oauthbearer.expected.audience=kafka";
+    let with = |urls: &str| {
+        let option = format!("-D{}={urls}", OAuthEndpoint::ALLOWED_URLS);
+        error(file, &[("KAFKA_OPTS", &option)])
+    };
+    assert!(error(file, &[]).contains(OAuthEndpoint::ALLOWED_URLS));
+    for other in [
+        "",
+        "*",
+        "http://id.test:8080/",
+        "http://id.test/keys",
+        "https://id.test:8080/keys",
+    ] {
+        assert!(with(other).contains("without TLS"), "{other}");
+    }
+    assert_eq!(with("file:/token,http://id.test:8080/keys"), "");
+}
+
+#[test]
 fn check_server_finds_revocation_in_every_variable_and_spelling() {
     for variable in VARIABLES {
         for options in [

@@ -74,6 +74,7 @@ pub(super) fn build(
         warn_about_passwords(listener, &own, &mut warnings);
         if let Some(tokens) = &own.tokens {
             warnings.extend(tokens.check_public_accounts(&listener.name, access.is_some())?);
+            warnings.extend(tokens.exposed_keys_warning(&listener.name));
         }
         if let Some(kerberos) = &own.kerberos {
             warnings.extend(kerberos.service_name_warning());

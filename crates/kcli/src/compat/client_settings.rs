@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use client::{Security, Settings};
-use config::security_keys::{is_about_security, may_be_ignored};
+use config::security_keys::{client_may_ignore, is_about_security};
 
 use crate::failure::{CommandFailure, Result};
 use crate::flags::GlobalArgs;
@@ -98,5 +98,5 @@ pub(super) fn of_file(path: Option<&Path>) -> Result<Vec<String>> {
 
 /// Whether this is a security key that the client lacks, and whose absence changes nothing.
 fn is_inert(key: &str, value: &str) -> bool {
-    is_about_security(key) && !Security::KEYS.contains(&key) && may_be_ignored(key, value)
+    is_about_security(key) && !Security::KEYS.contains(&key) && client_may_ignore(key, value)
 }

@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use client::{Address, Config, IsolationLevel, Security};
 use config::Properties;
-use config::security_keys::may_be_ignored;
+use config::security_keys::client_may_ignore;
 use types::SCHEMAS_TOPIC;
 
 use super::aliases::{ClusterAliases, EMPTY, is_fit_for_topics};
@@ -360,7 +360,7 @@ fn notes(
             Some(unprefixed).filter(|name| name.starts_with("ssl.") || name.starts_with("sasl."));
         if security_key.is_some_and(|name| {
             !Security::KEYS.contains(&name)
-                && !may_be_ignored(name, reader.properties.get(key).unwrap_or_default())
+                && !client_may_ignore(name, reader.properties.get(key).unwrap_or_default())
         }) {
             return Err(MirrorKeyError::new(
                 key,

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use config::Properties;
-use config::jvm_options::client_warnings;
+use config::jvm_options::{allowed_oauth_urls, client_warnings};
 use config::providers::{self, ProviderEnvironment};
 use config::server::MIRROR_PREFIX;
 use config::server::StartupProblem;
@@ -76,6 +76,11 @@ impl MirrorSettings {
             ));
         }
         let mut settings = Self::read(properties)?;
+        let allowed_urls = allowed_oauth_urls(system);
+        for flow in &mut settings.flows {
+            flow.source.security.allow_oauth_urls(&allowed_urls);
+            flow.target.security.allow_oauth_urls(&allowed_urls);
+        }
         for alias in config::items(properties.get("clusters").unwrap_or_default()) {
             for warning in client_warnings(|key| cluster_value(properties, alias, key), system) {
                 settings.notes.push(format!("{alias}: {warning}"));

@@ -185,6 +185,7 @@ fn a_key_that_decides_names_or_contents_is_never_only_a_note() {
             "A->B.source.consumer.auto.offset.reset=none",
             "first record",
         ),
+        ("A.sasl.oauthbearer.assertion.file=/a", "never ignored"),
         ("errors.tolerance=all", "no record is skipped"),
         ("A->B.offsets.storage.topic=t", "offset.storage.topic"),
         ("forwarding.admin.class=a.B", "Java classes"),
@@ -216,6 +217,7 @@ fn a_key_that_decides_names_or_contents_is_never_only_a_note() {
         "B.consumer.auto.offset.reset=latest",
         "A->B.producer.override.bootstrap.servers=b:2, c:3",
         "A->B.producer.override.linger.ms=5",
+        "A->B.consumer.client.dns.lookup=use_all_dns_ips",
     ] {
         let settings = read(&format!("A->B.enabled=true\n{line}")).expect(line);
         assert_eq!(settings.notes.len(), 1, "{line}");

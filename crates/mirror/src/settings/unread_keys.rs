@@ -105,6 +105,8 @@ pub(super) fn error(key: &str, properties: &Properties, flows: &[FlowConfig]) ->
     };
     let in_effect = properties.get(&format!("{cluster}.{name}"));
     let in_effect = in_effect.or_else(|| properties.get(name)).map(str::trim);
+    // Many templates repeat this default for each client.
+    let in_effect = in_effect.or((name == "client.dns.lookup").then_some("use_all_dns_ips"));
     (is_of_connection && in_effect != Some(value)).then(|| {
         format!(
             "connection settings apply to a cluster, not to one flow; write {cluster}.{name} \

@@ -22,10 +22,11 @@ impl KerberosAcceptor<'_> {
     /// Names what is missing.
     pub fn check(self, rules: &KerberosShortNamer) -> Result<(), String> {
         self.credential()?;
-        if rules.has_only_default() && default_realm().is_none() {
-            return Err(
-                "krb5.conf has no default_realm, which the principal rule DEFAULT needs".to_owned(),
-            );
+        if rules.has_default() && default_realm().is_none() {
+            return Err(format!(
+                "krb5.conf has no default_realm, which the principal rule DEFAULT needs{}",
+                super::indentation_remedy()
+            ));
         }
         Ok(())
     }

@@ -20,6 +20,7 @@ pub(super) enum GssErrorKind {
     Replay,
     WrongKey,
     WrongService,
+    UnknownService,
     UnreachableKdc,
     /// An `errno`, such as that of a replay cache on a full disk.
     System,
@@ -29,6 +30,7 @@ pub(super) enum GssErrorKind {
 impl GssError {
     pub(super) const fn kind(&self) -> GssErrorKind {
         match self.minor.cast_signed().wrapping_sub(CODE_BASE) {
+            7 => GssErrorKind::UnknownService,
             32 => GssErrorKind::Expired,
             33 | 37 => GssErrorKind::ClockSkew,
             34 => GssErrorKind::Replay,
@@ -74,7 +76,7 @@ impl From<GssError> for SaslError {
             }
             // A retry can succeed: two honest logins in the same microsecond also look like a replay.
             GssErrorKind::Replay | GssErrorKind::System => None,
-            GssErrorKind::UnreachableKdc | GssErrorKind::Other => {
+            GssErrorKind::UnknownService | GssErrorKind::UnreachableKdc | GssErrorKind::Other => {
                 Some("the ticket was rejected; see the broker's log")
             }
         };

@@ -1,24 +1,28 @@
 //! Gets a client's tickets for brokers.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Once};
 use std::time::Duration;
 
-use security::kerberos::{KerberosKeySource, KerberosLogin};
+use parking_lot::Mutex;
+use security::kerberos::KerberosLogin;
 use security::sasl::SaslClient;
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::error::{GssError, GssErrorKind};
-use super::library::{self, GssCredential, GssName, KerberosContext};
-use super::{KerberosAcceptor, run_with_permit};
+use super::library::KerberosContext;
+use super::service_name::ServiceNameForm;
+use super::ticket_source::TicketSource;
+use super::{renewal, run_with_permit};
 use crate::login::{Error, SaslCredential};
 
 /// librdkafka's default. Java has none.
 const DEFAULT_SERVICE: &str = "kafka";
 
-/// A part of the names of the caches for keytabs. They are never freed, so clients with the same keytab share one.
-static CACHE_GENERATION: AtomicU64 = AtomicU64::new(0);
+/// A context, with its first message for the broker.
+type Initiated = (KerberosContext, Vec<u8>);
 
 /// A client's Kerberos identity.
 #[derive(Clone, Debug)]
@@ -26,8 +30,16 @@ pub struct KerberosInitiator {
     login: Arc<KerberosLogin>,
     /// One login runs at a time, so that the others find its tickets in the cache.
     permits: Arc<Semaphore>,
+    history: Arc<LoginHistory>,
+}
+
+#[derive(Debug)]
+struct LoginHistory {
     /// From then on no failure is final, because a late `kinit` or a new keytab can end it.
-    has_had_ticket: Arc<AtomicBool>,
+    has_had_ticket: AtomicBool,
+    /// The hosts whose principal has the canonical name. Their next login finds its ticket in the cache without the KDC.
+    canonical_hosts: Mutex<BTreeSet<String>>,
+    renewal: Once,
 }
 
 impl KerberosInitiator {
@@ -37,7 +49,11 @@ impl KerberosInitiator {
         Self {
             login: Arc::new(login),
             permits: Arc::new(Semaphore::new(1)),
-            has_had_ticket: Arc::default(),
+            history: Arc::new(LoginHistory {
+                has_had_ticket: AtomicBool::new(false),
+                canonical_hosts: Mutex::default(),
+                renewal: Once::new(),
+            }),
         }
     }
 
@@ -51,81 +67,90 @@ impl KerberosInitiator {
         host: &str,
         api_timeout: Duration,
     ) -> Result<SaslCredential, Error> {
-        let service = self
-            .login
-            .service_name
-            .as_deref()
-            .unwrap_or(DEFAULT_SERVICE);
-        let (login, target) = (Arc::clone(&self.login), [service, host].map(str::to_owned));
-        let initiating = run_with_permit(&self.permits, move || {
-            let initiate = || {
-                KerberosContext::initiate(
-                    acquire(&login)?,
-                    GssName::service(&target[0], &target[1])?,
-                )
-            };
-            match (initiate(), &login.keys) {
+        let (initiator, target) = (self.clone(), host.to_owned());
+        let initiating = run_with_permit(&self.permits, move || initiator.try_sources(&target));
+        let (source, (context, ticket)) = match timeout(api_timeout / 2, initiating).await {
+            Ok(Some(outcome)) => outcome?,
+            Ok(None) => {
+                return Err(self.no_ticket(host, "no thread can be started".to_owned(), false));
+            }
+            Err(_elapsed) => {
+                return Err(self.no_ticket(host, "the KDC has not responded".to_owned(), false));
+            }
+        };
+        self.history.has_had_ticket.store(true, Ordering::Relaxed);
+        if let (TicketSource::Cache(name), true) = (source, self.login.renews_tickets) {
+            let renewing = renewal::keep_renewed(Arc::downgrade(&self.login), name);
+            self.history
+                .renewal
+                .call_once(|| drop(tokio::spawn(renewing)));
+        }
+        let client = SaslClient::gssapi(Box::new(context));
+        Ok(SaslCredential::Ticket(Box::new(client), ticket))
+    }
+
+    /// Uses the first source that yields a ticket. Blocks.
+    fn try_sources(&self, host: &str) -> Result<(TicketSource, Initiated), Error> {
+        let mut reasons = Vec::new();
+        let mut is_final = !self.history.has_had_ticket.load(Ordering::Relaxed);
+        for source in TicketSource::all_of(&self.login) {
+            let outcome = match (self.try_names(&source, host), &source) {
                 // The library hides why a renewal has failed, and delays the next one, unless the cache is empty.
-                (Err(error), KerberosKeySource::Keytab(_))
-                    if error.kind() == GssErrorKind::Expired =>
-                {
-                    CACHE_GENERATION.fetch_add(1, Ordering::Relaxed);
-                    initiate()
+                (Err(error), TicketSource::Keytab(_)) if error.kind() == GssErrorKind::Expired => {
+                    TicketSource::discard_keytab_tickets();
+                    self.try_names(&source, host)
                 }
                 (outcome, _) => outcome,
+            };
+            match outcome {
+                Ok(initiated) => return Ok((source, initiated)),
+                Err(error) => {
+                    is_final &= error.kind() != GssErrorKind::UnreachableKdc;
+                    reasons.push(format!("with {source}: {error}"));
+                }
             }
-        });
-        let time_max = api_timeout / 2;
-        let (reason, is_final) = match timeout(time_max, initiating).await {
-            Ok(Some(Ok((context, ticket)))) => {
-                self.has_had_ticket.store(true, Ordering::Relaxed);
-                return Ok(SaslCredential::Ticket(
-                    Box::new(SaslClient::gssapi(Box::new(context))),
-                    ticket,
-                ));
-            }
-            Ok(Some(Err(error))) => (
-                error.to_string(),
-                error.kind() != GssErrorKind::UnreachableKdc
-                    && !self.has_had_ticket.load(Ordering::Relaxed),
-            ),
-            Ok(None) => ("no thread can be started".to_owned(), false),
-            Err(_elapsed) => ("the KDC has not responded".to_owned(), false),
+        }
+        let reason = reasons.join("; ") + &super::indentation_remedy();
+        Err(self.no_ticket(host, reason, is_final))
+    }
+
+    /// Uses the first form of the broker's principal that yields a ticket. Blocks.
+    fn try_names(&self, source: &TicketSource, host: &str) -> Result<Initiated, GssError> {
+        let canonical_hosts = &self.history.canonical_hosts;
+        let mut forms = [ServiceNameForm::Literal, ServiceNameForm::Canonical];
+        if canonical_hosts.lock().contains(host) {
+            forms.reverse();
+        }
+        let acquire = || source.acquire(self.login.principal.as_deref());
+        let initiate = |credential, form: ServiceNameForm| {
+            let initiated =
+                KerberosContext::initiate(credential, form.name(self.service(), host)?)?;
+            match form {
+                ServiceNameForm::Literal => canonical_hosts.lock().remove(host),
+                ServiceNameForm::Canonical => canonical_hosts.lock().insert(host.to_owned()),
+            };
+            Ok::<_, GssError>(initiated)
         };
-        let source = match &self.login.keys {
-            KerberosKeySource::Keytab(path) => format!("the keytab {path}"),
-            KerberosKeySource::TicketCache(name) => format!("the ticket cache {name} of kinit"),
-            KerberosKeySource::DefaultTicketCache => "the ticket cache of kinit".to_owned(),
-        };
-        Err(Error::NoTicket {
-            wanted: format!("{service}/{host} with {source}"),
-            reason,
-            is_final,
+        initiate(acquire()?, forms[0]).or_else(|first| {
+            initiate(acquire()?, forms[1]).map_err(|second| match second.kind() {
+                GssErrorKind::UnknownService => first,
+                _ => second,
+            })
         })
     }
-}
 
-fn acquire(login: &KerberosLogin) -> Result<GssCredential, GssError> {
-    library::check_installed()?;
-    super::check_config_file()?;
-    let principal = login.principal.as_deref();
-    let store = match &login.keys {
-        KerberosKeySource::Keytab(keytab) => {
-            let missing = || "set the option principal, or sasl.kerberos.principal".to_owned();
-            let principal = principal.ok_or_else(missing)?;
-            // Of a wrong keytab, the library would tell an initiator only that it has no credentials.
-            KerberosAcceptor { principal, keytab }.credential()?;
-            // The library renews the tickets in this cache, and leaves the user's own cache alone.
-            let generation = CACHE_GENERATION.load(Ordering::Relaxed);
-            let cache = format!("MEMORY:{generation} {principal} {keytab}");
-            vec![
-                (c"client_keytab", format!("FILE:{keytab}")),
-                (c"ccache", cache),
-            ]
+    fn service(&self) -> &str {
+        self.login
+            .service_name
+            .as_deref()
+            .unwrap_or(DEFAULT_SERVICE)
+    }
+
+    fn no_ticket(&self, host: &str, reason: String, is_final: bool) -> Error {
+        Error::NoTicket {
+            wanted: format!("{}/{host}", self.service()),
+            reason,
+            is_final,
         }
-        KerberosKeySource::TicketCache(name) => vec![(c"ccache", name.clone())],
-        KerberosKeySource::DefaultTicketCache => Vec::new(),
-    };
-    let name = principal.map(GssName::principal).transpose()?;
-    GssCredential::of_initiator(&name.unwrap_or_default(), &store)
+    }
 }

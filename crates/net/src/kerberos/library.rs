@@ -1,4 +1,5 @@
-//! Safe wrappers for the few functions of `gssapi.h` (RFC 2744) and `gssapi_ext.h` that SASL needs. All of them may block.
+//! Safe wrappers for the few functions of `gssapi.h` (RFC 2744), `gssapi_ext.h` and `krb5.h` that SASL needs. All of them
+//! may block.
 //!
 //! The signatures use references wherever C allows it, so a call is safe if each handle is null or of the right kind.
 #![expect(unsafe_code, reason = "the library is loaded at run time")]
@@ -7,6 +8,7 @@ use std::ffi::{CStr, CString, c_char, c_int, c_void};
 use std::marker::PhantomData;
 use std::ptr::null_mut;
 use std::sync::LazyLock;
+use std::time::Duration;
 
 use libloading::Library;
 use security::sasl::{GssContext, SaslError};
@@ -43,10 +45,12 @@ struct Input<'a>(usize, *const u8, PhantomData<&'a [u8]>);
 struct Output(usize, *mut u8);
 
 macro_rules! functions {
-    ($($name:ident($($argument:ty),*);)*) => {
-        /// Each function takes the minor status first, and returns the major status.
+    (gss { $($name:ident($($argument:ty),*);)* } krb5 { $($krb5_name:ident: $signature:ty;)* }) => {
+        /// Each GSS-API function takes the minor status first, and returns the major status. The others are those of
+        /// `libkrb5`, which the library links to.
         struct Functions {
             $($name: unsafe extern "C" fn(&mut u32, $($argument),*) -> u32,)*
+            $($krb5_name: $signature,)*
         }
 
         fn load() -> Result<Functions, libloading::Error> {
@@ -55,29 +59,41 @@ macro_rules! functions {
             Ok(Functions {
                 // SAFETY: the signature is that of the header, and the library is never unloaded.
                 $($name: *unsafe { library.get(stringify!($name)) }?,)*
+                // SAFETY: as above.
+                $($krb5_name: *unsafe { library.get(stringify!($krb5_name)) }?,)*
             })
         }
     };
 }
 
 functions! {
-    gss_import_name(&Input<'_>, &Oid, &mut RawHandle);
-    gss_canonicalize_name(RawHandle, &Oid, &mut RawHandle);
-    gss_display_name(RawHandle, &mut Output, Unused);
-    gss_acquire_cred_from(RawHandle, u32, &OidSet<'_>, c_int, &KeyValueSet, &mut RawHandle, Unused, Unused);
-    gss_init_sec_context(
-        RawHandle, &mut RawHandle, RawHandle, &Oid, u32, u32, Unused, &Input<'_>, Unused, &mut Output, Unused, Unused
-    );
-    gss_accept_sec_context(
-        &mut RawHandle, RawHandle, &Input<'_>, Unused, &mut RawHandle, Unused, &mut Output, Unused, Unused, Unused
-    );
-    gss_wrap(RawHandle, c_int, u32, &Input<'_>, Unused, &mut Output);
-    gss_unwrap(RawHandle, &Input<'_>, &mut Output, Unused, Unused);
-    gss_display_status(u32, c_int, &Oid, &mut u32, &mut Output);
-    gss_release_buffer(&mut Output);
-    gss_release_name(&mut RawHandle);
-    gss_release_cred(&mut RawHandle);
-    gss_delete_sec_context(&mut RawHandle, Unused);
+    gss {
+        gss_import_name(&Input<'_>, &Oid, &mut RawHandle);
+        gss_canonicalize_name(RawHandle, &Oid, &mut RawHandle);
+        gss_display_name(RawHandle, &mut Output, Unused);
+        gss_acquire_cred_from(RawHandle, u32, &OidSet<'_>, c_int, &KeyValueSet, &mut RawHandle, Unused, Unused);
+        gss_init_sec_context(
+            RawHandle, &mut RawHandle, RawHandle, &Oid, u32, u32, Unused, &Input<'_>, Unused, &mut Output, Unused, Unused
+        );
+        gss_accept_sec_context(
+            &mut RawHandle, RawHandle, &Input<'_>, Unused, &mut RawHandle, Unused, &mut Output, Unused, Unused, Unused
+        );
+        gss_inquire_cred(RawHandle, Unused, &mut u32, Unused, Unused);
+        gss_wrap(RawHandle, c_int, u32, &Input<'_>, Unused, &mut Output);
+        gss_unwrap(RawHandle, &Input<'_>, &mut Output, Unused, Unused);
+        gss_display_status(u32, c_int, &Oid, &mut u32, &mut Output);
+        gss_release_buffer(&mut Output);
+        gss_release_name(&mut RawHandle);
+        gss_release_cred(&mut RawHandle);
+        gss_delete_sec_context(&mut RawHandle, Unused);
+    }
+    krb5 {
+        krb5_init_context: unsafe extern "C" fn(&mut RawHandle) -> i32;
+        krb5_free_context: unsafe extern "C" fn(RawHandle);
+        krb5_get_host_realm: unsafe extern "C" fn(RawHandle, *const c_char, &mut *mut *mut c_char) -> i32;
+        krb5_free_host_realm: unsafe extern "C" fn(RawHandle, *mut *mut c_char) -> i32;
+        krb5_kt_default_name: unsafe extern "C" fn(RawHandle, *mut c_char, c_int) -> i32;
+    }
 }
 
 static FUNCTIONS: LazyLock<Result<Functions, String>> = LazyLock::new(|| {
@@ -144,6 +160,54 @@ impl Output {
     }
 }
 
+/// A `krb5_context`, which has the contents of `krb5.conf`.
+pub(super) struct Krb5Config(RawHandle, &'static Functions);
+
+impl Krb5Config {
+    /// `None` if the library or the file is unusable, which the GSS-API functions report.
+    pub(super) fn read() -> Option<Self> {
+        let (functions, mut context) = (FUNCTIONS.as_ref().ok()?, null_mut());
+        // SAFETY: the function only writes the handle.
+        let code = unsafe { (functions.krb5_init_context)(&mut context) };
+        (code == 0).then(|| Self(context, functions))
+    }
+
+    /// The host's realm according to `[domain_realm]`.
+    pub(super) fn realm_of(&self, host: &str) -> Option<String> {
+        let (host, mut realms) = (CString::new(host).ok()?, null_mut());
+        // SAFETY: the context is valid, and the name outlives the call.
+        if unsafe { (self.1.krb5_get_host_realm)(self.0, host.as_ptr(), &mut realms) } != 0 {
+            return None;
+        }
+        // SAFETY: after a success, the list has C strings and then a null pointer.
+        let first = unsafe { *realms };
+        // SAFETY: the string stays allocated until the list is freed.
+        let realm = (!first.is_null()).then(|| unsafe { CStr::from_ptr(first) }.to_owned());
+        // SAFETY: the library has allocated the list, and nothing refers to it.
+        unsafe { (self.1.krb5_free_host_realm)(self.0, realms) };
+        realm?.into_string().ok().filter(|realm| !realm.is_empty())
+    }
+
+    /// The name in `KRB5_KTNAME` or `default_keytab_name`, or else the system's keytab.
+    pub(super) fn default_keytab(&self) -> Option<String> {
+        let mut name = [0_u8; 4096];
+        let size = name.len().try_into().ok()?;
+        // SAFETY: the context is valid, and the buffer has that size.
+        let code = unsafe { (self.1.krb5_kt_default_name)(self.0, name.as_mut_ptr().cast(), size) };
+        let name = CStr::from_bytes_until_nul(&name)
+            .ok()
+            .filter(|_| code == 0)?;
+        name.to_str().ok().map(str::to_owned)
+    }
+}
+
+impl Drop for Krb5Config {
+    fn drop(&mut self) {
+        // SAFETY: the context is valid, and is not used again.
+        unsafe { (self.1.krb5_free_context)(self.0) }
+    }
+}
+
 /// A `gss_name_t`. The default one means the principal of the ticket cache.
 #[derive(Debug, Default)]
 pub(super) struct GssName(RawHandle);
@@ -188,6 +252,13 @@ impl GssCredential {
     /// Fails unless the keytab has a key for the name.
     pub(super) fn of_acceptor(name: &GssName, keytab: &str) -> Result<Self> {
         Self::acquire(name, 2, &[(c"keytab", format!("FILE:{keytab}"))])
+    }
+
+    /// How long its tickets remain valid.
+    pub(super) fn lifetime(&self) -> Result<Duration> {
+        let mut seconds = 0;
+        let status = call!(gss_inquire_cred(self.0, None, &mut seconds, None, None));
+        require(COMPLETE, status).map(|()| Duration::from_secs(seconds.into()))
     }
 
     /// `store` has the options of MIT's credential store extension.

@@ -5,11 +5,14 @@ mod acceptor;
 mod error;
 mod initiator;
 mod library;
+mod renewal;
+mod service_name;
+mod ticket_source;
 
 use std::os::unix::process::CommandExt as _;
 use std::process::Command;
 use std::sync::Arc;
-use std::{env, thread};
+use std::{env, fs, thread};
 
 use tokio::sync::{Semaphore, oneshot};
 
@@ -50,6 +53,19 @@ fn check_config_file() -> Result<(), String> {
         )),
         _ => Ok(()),
     }
+}
+
+/// The end of an error message if the library skips a part of `krb5.conf` that Java reads, and otherwise empty. Blocks.
+fn indentation_remedy() -> String {
+    let paths = env::var(CONFIG_VARIABLE).unwrap_or_else(|_unset| "/etc/krb5.conf".to_owned());
+    let is_indented = |path: &&str| {
+        let text = fs::read_to_string(path).unwrap_or_default();
+        let section = text.lines().find(|line| line.trim_start().starts_with('['));
+        section.is_some_and(|line| !line.starts_with('['))
+    };
+    paths.split(':').find(is_indented).map_or_else(String::new, |path| {
+        format!("; remove the indentation of the first section in {path}, because MIT Kerberos skips it")
+    })
 }
 
 /// Runs `work` on a thread of its own, which keeps its permit even if the caller gives up. Tokio's blocking pool would

@@ -48,9 +48,9 @@ pub enum Error {
     /// There is no Kerberos ticket to log in with.
     #[error("cannot obtain a Kerberos ticket for {wanted}: {reason}")]
     NoTicket {
-        /// The service, and where the client's keys are.
+        /// The service and its host.
         wanted: String,
-        /// What the library says.
+        /// What the library says for each keytab and ticket cache.
         reason: String,
         /// Whether that stays so.
         is_final: bool,

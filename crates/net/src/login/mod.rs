@@ -27,6 +27,7 @@ use bytes::Bytes;
 use protocol::Str;
 use protocol::messages::sasl_authenticate::{SaslAuthenticateRequest, SaslAuthenticateResponse};
 use protocol::messages::sasl_handshake::SaslHandshakeRequest;
+use security::sasl::bearer::SaslExtensions;
 use security::sasl::{SaslClient, SaslError, SaslMechanism};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::time::timeout;
@@ -72,6 +73,8 @@ impl fmt::Debug for SaslAccount {
 pub enum SaslCredential {
     /// A password or a token.
     Account(SaslAccount),
+    /// An account with a token, and the extensions that are sent with it.
+    Bearer(SaslAccount, SaslExtensions),
     /// A GSSAPI exchange with its first message.
     Ticket(Box<SaslClient>, Vec<u8>),
 }
@@ -88,6 +91,10 @@ impl SaslCredential {
         let account = match self {
             Self::Ticket(client, ticket) => {
                 return ((*client, ticket), SaslMechanism::Gssapi, None);
+            }
+            Self::Bearer(account, extensions) => {
+                let begun = SaslClient::bearer(&account.password, &extensions);
+                return (begun, account.mechanism, Some(Error::invalid(&account)));
             }
             Self::Account(account) => account,
         };
@@ -195,8 +202,15 @@ fn check(answer: &SaslAuthenticateResponse, invalid: Option<&Error>) -> Result<(
 }
 
 fn rejection(invalid: Option<&Error>, reason: &str) -> Error {
-    let explained = || Error::TicketRefused(reason.replace(char::is_control, ""));
-    invalid.cloned().unwrap_or_else(explained)
+    let reason = reason.replace(char::is_control, "");
+    match invalid {
+        None => Error::TicketRefused(reason),
+        // Kafka names the extensions that it rejects.
+        Some(Error::TokenRefused { .. }) if reason.contains("extension") => {
+            Error::TokenRefused { status: reason }
+        }
+        Some(invalid) => invalid.clone(),
+    }
 }
 
 fn of_mechanism(refused: SaslError, invalid: Option<&Error>) -> Error {

@@ -196,6 +196,7 @@ fn grant() -> Option<ClientCredentialsGrant> {
         client_id: "app".to_owned(),
         client_secret: "hunter2".to_owned(),
         scope: Some("a b".to_owned()),
+        url_encodes: false,
     })
 }
 

@@ -8,7 +8,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use http::{Request, StatusCode, Uri};
 use parking_lot::Mutex;
-use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, CONTROLS, NON_ALPHANUMERIC, utf8_percent_encode};
 use security::sasl::bearer::OAuthEndpoint;
 use serde::Deserialize;
 use tokio::time::{Instant, timeout};
@@ -31,6 +31,36 @@ pub struct ClientCredentialsGrant {
     pub client_secret: String,
     /// The scope that is requested for the token.
     pub scope: Option<String>,
+    /// `sasl.oauthbearer.header.urlencode`. Without it, the three values are sent as they are, and may be encoded already.
+    pub url_encodes: bool,
+}
+
+impl ClientCredentialsGrant {
+    /// The credentials for basic authentication, and the request's body.
+    fn encode(&self) -> (String, String) {
+        const FORM: &AsciiSet = &NON_ALPHANUMERIC
+            .remove(b'*')
+            .remove(b'-')
+            .remove(b'.')
+            .remove(b'_');
+        const NOT_GRAPHIC: &AsciiSet = &CONTROLS.add(b' ');
+        let encoded = |text: &str| {
+            if self.url_encodes {
+                utf8_percent_encode(text, FORM)
+                    .to_string()
+                    .replace("%20", "+")
+            } else {
+                text.to_owned()
+            }
+        };
+        let mut body = "grant_type=client_credentials".to_owned();
+        if let Some(scope) = &self.scope {
+            body += "&scope=";
+            body.extend(utf8_percent_encode(&encoded(scope), NOT_GRAPHIC));
+        }
+        let (id, secret) = (encoded(&self.client_id), encoded(&self.client_secret));
+        (format!("{id}:{secret}"), body)
+    }
 }
 
 /// A file or a VM's metadata server, which is read for each login, or an identity provider's token endpoint.
@@ -114,14 +144,10 @@ impl TokenSource {
         struct Denied {
             error: String,
         }
-        let secret = format!("{}:{}", grant.client_id, grant.client_secret);
+        let (secret, form) = grant.encode();
         let secret = HeaderValue::from_str(&format!("Basic {}", STANDARD.encode(secret)));
         let mut secret = secret.map_err(|error| self.failed(error.to_string(), true))?;
         secret.set_sensitive(true);
-        let mut form = "grant_type=client_credentials".to_owned();
-        if let Some(scope) = &grant.scope {
-            form += &format!("&scope={}", utf8_percent_encode(scope, NON_ALPHANUMERIC));
-        }
         let request = Request::post(uri)
             .header(AUTHORIZATION, secret)
             .header(CONTENT_TYPE, "application/x-www-form-urlencoded");
@@ -195,5 +221,27 @@ impl fmt::Debug for Kept {
         f.debug_struct("Kept")
             .field("ends_at", &self.ends_at)
             .finish_non_exhaustive()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_grant_is_url_encoded_only_on_request() {
+        for (url_encodes, credentials, scope) in [
+            (false, "a-b:c+d %ñ", "x%20y%20z"),
+            (true, "a-b:c%2Bd+%25%C3%B1", "x%2520y+z"),
+        ] {
+            let grant = ClientCredentialsGrant {
+                client_id: "a-b".to_owned(),
+                client_secret: "c+d %ñ".to_owned(),
+                scope: Some("x%20y z".to_owned()),
+                url_encodes,
+            };
+            let body = format!("grant_type=client_credentials&scope={scope}");
+            assert_eq!(grant.encode(), (credentials.to_owned(), body));
+        }
     }
 }

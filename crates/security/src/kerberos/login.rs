@@ -3,54 +3,71 @@
 use crate::jaas::JaasEntry;
 
 /// The options that [`KerberosLogin::from_jaas`] reads.
-const APPLIED: [&str; 6] = [
+const APPLIED: [&str; 7] = [
     "keyTab",
     "principal",
+    "renewTGT",
     "serviceName",
     "ticketCache",
     "useKeyTab",
     "useTicketCache",
 ];
-/// Options about prompts, logging and what the JVM keeps in memory. Java itself ignores the last two, which many guides have.
-const INERT: [&str; 8] = [
+/// Options about passwords, which Kafka never asks for, about logging, and about what the JVM keeps in memory. Java itself
+/// ignores the last two, which many guides have.
+const INERT: [&str; 11] = [
     "clearPass",
     "debug",
     "doNotPrompt",
     "isInitiator",
     "refreshKrb5Config",
     "storeKey",
+    "storePass",
+    "tryFirstPass",
+    "useFirstPass",
     "client",
     "renewTicket",
 ];
 
 /// A Kerberos identity, and where its keys are.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub struct KerberosLogin {
     /// `None` for the principal of the ticket cache.
     pub principal: Option<String>,
-    /// Where the keys or tickets are.
-    pub keys: KerberosKeySource,
+    /// Where the keys or tickets are, in the order in which they are tried.
+    pub sources: Vec<KerberosKeySource>,
+    /// `renewTGT`: whether the tickets of a ticket cache are renewed.
+    pub renews_tickets: bool,
     /// The first component of the brokers' principals.
     pub service_name: Option<String>,
 }
 
 /// Where a Kerberos login finds its secrets.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub enum KerberosKeySource {
-    /// The path of a keytab.
-    Keytab(String),
-    /// The name of a ticket cache.
-    TicketCache(String),
-    /// The ticket cache that `kinit` fills.
-    #[default]
-    DefaultTicketCache,
+    /// The path of a keytab, or `None` for the default one.
+    Keytab(Option<String>),
+    /// The name of a ticket cache, or `None` for the one that `kinit` fills.
+    TicketCache(Option<String>),
+}
+
+/// A login without a JAAS config, as in librdkafka.
+impl Default for KerberosLogin {
+    fn default() -> Self {
+        Self {
+            principal: None,
+            sources: vec![KerberosKeySource::TicketCache(None)],
+            renews_tickets: false,
+            service_name: None,
+        }
+    }
 }
 
 impl KerberosLogin {
     /// The login module's name, without its package.
     pub const MODULE: &str = "Krb5LoginModule";
 
-    /// Reads the options. A keytab takes precedence over a ticket cache.
+    /// Reads the options. Unlike Java, it puts the keytab before the ticket cache, because a keytab does not expire. The user
+    /// is the same, as a keytab needs the option `principal`, which then also applies to the cache.
     ///
     /// # Errors
     /// Names the option that is missing or not supported.
@@ -60,37 +77,30 @@ impl KerberosLogin {
         }
         let option = |name| jaas.option(name).filter(|value| !value.is_empty());
         let is_true = |name| option(name).is_some_and(|value| value.eq_ignore_ascii_case("true"));
-        let has_keytab = is_true("useKeyTab");
-        for (name, value) in jaas.options_after("") {
-            let is_supported = match name {
-                "renewTGT" if has_keytab => true,
-                "renewTGT" | "storePass" | "tryFirstPass" | "useFirstPass" => {
-                    value.eq_ignore_ascii_case("false")
-                }
-                _ => APPLIED.contains(&name) || INERT.contains(&name),
-            };
-            if !is_supported {
-                let supported = APPLIED.join(", ");
-                return Err(format!(
-                    "the option {name} is not supported; the options are {supported}"
-                ));
-            }
+        let mut names = jaas.options_after("").map(|(name, _)| name);
+        if let Some(name) = names.find(|name| !APPLIED.contains(name) && !INERT.contains(name)) {
+            let supported = APPLIED.join(", ");
+            return Err(format!(
+                "the option {name} is not supported; the options are {supported}"
+            ));
         }
-        let keys = if has_keytab {
-            let path = option("keyTab").ok_or("useKeyTab=true needs the option keyTab")?;
-            let mut prefixes = ["file:", "FILE:"].into_iter();
-            let bare = prefixes.find_map(|prefix| path.strip_prefix(prefix));
-            KerberosKeySource::Keytab(bare.unwrap_or(path).to_owned())
-        } else if is_true("useTicketCache") {
-            let named =
-                option("ticketCache").map(|name| KerberosKeySource::TicketCache(name.to_owned()));
-            named.unwrap_or_default()
-        } else {
+        let mut sources = Vec::new();
+        if is_true("useKeyTab") {
+            sources.push(KerberosKeySource::Keytab(option("keyTab").map(keytab_path)));
+        } else if option("keyTab").is_some() {
+            return Err("the option keyTab has no effect without useKeyTab=true".to_owned());
+        }
+        if is_true("useTicketCache") {
+            let name = option("ticketCache").map(str::to_owned);
+            sources.push(KerberosKeySource::TicketCache(name));
+        }
+        if sources.is_empty() {
             return Err("it has neither useKeyTab=true nor useTicketCache=true".to_owned());
-        };
+        }
         Ok(Self {
             principal: option("principal").map(str::to_owned),
-            keys,
+            sources,
+            renews_tickets: is_true("renewTGT"),
             service_name: option("serviceName").map(str::to_owned),
         })
     }
@@ -109,5 +119,43 @@ impl KerberosLogin {
             ));
         }
         Ok(self)
+    }
+}
+
+/// A keytab's name without the prefixes that Java accepts.
+#[must_use]
+pub fn keytab_path(name: &str) -> String {
+    let path = ["FILE:", "ANY:FILE:", "SRVTAB:"].iter().find_map(|prefix| {
+        let (start, path) = name.split_at_checked(prefix.len())?;
+        start.eq_ignore_ascii_case(prefix).then_some(path)
+    });
+    path.unwrap_or(name).to_owned()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::KerberosKeySource::{Keytab, TicketCache};
+    use super::*;
+
+    fn read(options: &str) -> Result<KerberosLogin, String> {
+        let line = format!("Krb5LoginModule required {options};");
+        KerberosLogin::from_jaas(&JaasEntry::parse(&line).unwrap())
+    }
+
+    #[test]
+    fn a_login_may_have_a_keytab_and_a_ticket_cache() {
+        let both = read("useTicketCache=true renewTGT=true useKeyTab=true").unwrap();
+        assert_eq!(both.sources, [Keytab(None), TicketCache(None)]);
+        assert!(both.renews_tickets);
+        let named = read("useKeyTab=TRUE keyTab=\"any:file:/k\" tryFirstPass=true").unwrap();
+        assert_eq!(named.sources, [Keytab(Some("/k".to_owned()))]);
+    }
+
+    #[test]
+    fn a_keytab_that_would_not_be_used_is_refused_by_name() {
+        for option in ["keyTab", "keytab", "useKeytab"] {
+            let error = read(&format!("useTicketCache=true {option}=x")).unwrap_err();
+            assert!(error.contains(&format!("option {option} ")), "{error}");
+        }
     }
 }

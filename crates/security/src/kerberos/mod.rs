@@ -3,5 +3,5 @@
 mod login;
 mod short_namer;
 
-pub use login::{KerberosKeySource, KerberosLogin};
+pub use login::{KerberosKeySource, KerberosLogin, keytab_path};
 pub use short_namer::KerberosShortNamer;

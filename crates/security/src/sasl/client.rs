@@ -44,13 +44,16 @@ impl SaslClient {
                 (Self(State::First(state)), message)
             }
             SaslMechanism::OAuthBearer => {
-                let claim = bearer::BearerInitialResponse {
-                    acts_as: "",
-                    token: password,
-                };
-                (Self(State::Bearer), claim.write())
+                Self::bearer(password, &bearer::SaslExtensions::default())
             }
         }
+    }
+
+    /// As [`SaslClient::new`], for OAUTHBEARER with SASL extensions.
+    #[must_use]
+    pub fn bearer(token: &str, extensions: &bearer::SaslExtensions) -> (Self, Vec<u8>) {
+        let response = bearer::BearerInitialResponse { acts_as: "", token };
+        (Self(State::Bearer), response.write(extensions))
     }
 
     /// As [`SaslClient::new`], with a delegation token and its password.

@@ -48,10 +48,10 @@ impl KerberosShortNamer {
         rules.collect::<Result<_, _>>().map(Self)
     }
 
-    /// Whether it maps nobody without a default realm.
+    /// Whether one of the rules is `DEFAULT`, which maps nobody without a default realm.
     #[must_use]
-    pub fn has_only_default(&self) -> bool {
-        self.0.iter().all(Option::is_none)
+    pub fn has_default(&self) -> bool {
+        self.0.iter().any(Option::is_none)
     }
 
     /// The user's name. `None` if no rule applies, or if the first that does fails or leaves a `/` or `@`.

@@ -19,7 +19,7 @@ const METADATA_HOSTS: [&str; 3] = [
 pub enum OAuthEndpoint {
     /// `file:/etc/raudal/keys.json`.
     File(PathBuf),
-    /// `https://id.example.com/keys`, or the same with `http` for this machine.
+    /// `https://id.example.com/keys`, or the same with `http`.
     Web(Uri),
 }
 
@@ -41,11 +41,26 @@ pub enum OAuthEndpointError {
 }
 
 impl OAuthEndpoint {
-    /// Reads an address.
+    /// The JVM option that lists the OAuth URLs which Kafka may call. Raudal needs it only for those without TLS.
+    pub const ALLOWED_URLS: &str = "org.apache.kafka.sasl.oauthbearer.allowed.urls";
+
+    /// Reads an address that is not [exposed](Self::is_exposed).
     ///
     /// # Errors
     /// See [`OAuthEndpointError`].
     pub fn parse(text: &str) -> Result<Self, OAuthEndpointError> {
+        let endpoint = Self::parse_any(text)?;
+        if endpoint.is_exposed() {
+            return Err(OAuthEndpointError::Open);
+        }
+        Ok(endpoint)
+    }
+
+    /// Reads any address. The caller must call [`Self::check_allowed`].
+    ///
+    /// # Errors
+    /// See [`OAuthEndpointError`].
+    pub fn parse_any(text: &str) -> Result<Self, OAuthEndpointError> {
         let text = text.trim();
         let (scheme, rest) = text.split_once(':').ok_or(OAuthEndpointError::Unknown)?;
         if scheme.eq_ignore_ascii_case("file") {
@@ -61,14 +76,38 @@ impl OAuthEndpoint {
             return Err(OAuthEndpointError::Secret);
         }
         match scheme {
-            "https" => Ok(Self::Web(uri)),
-            "http" if is_this_machine(authority.host()) => Ok(Self::Web(uri)),
-            "http" if METADATA_HOSTS.contains(&authority.as_str()) && is_identity_path(&uri) => {
-                Ok(Self::Web(uri))
-            }
-            "http" => Err(OAuthEndpointError::Open),
+            "https" | "http" => Ok(Self::Web(uri)),
             _ => Err(OAuthEndpointError::Unknown),
         }
+    }
+
+    /// Whether its requests cross a network without TLS.
+    #[must_use]
+    pub fn is_exposed(&self) -> bool {
+        let Self::Web(uri) = self else {
+            return false;
+        };
+        let is_local = uri.authority().is_some_and(|authority| {
+            is_this_machine(authority.host())
+                || (METADATA_HOSTS.contains(&authority.as_str()) && is_identity_path(uri))
+        });
+        uri.scheme_str() == Some("http") && !is_local
+    }
+
+    /// Checks an exposed address against the value of [`Self::ALLOWED_URLS`].
+    ///
+    /// # Errors
+    /// It is not in that list.
+    pub fn check_allowed(&self, allowed_urls: &str) -> Result<(), String> {
+        let is_this = |url| Self::parse_any(url).is_ok_and(|allowed| allowed == *self);
+        if !self.is_exposed() || allowed_urls.split(',').any(is_this) {
+            return Ok(());
+        }
+        Err(format!(
+            "without TLS, the traffic can be read and modified in transit, so an http:// URL of \
+             another machine must be listed in KAFKA_OPTS=-D{}=URL",
+            Self::ALLOWED_URLS
+        ))
     }
 
     /// Whether it is where a Google Cloud VM gets the ID tokens of its service account.

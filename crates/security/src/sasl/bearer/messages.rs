@@ -2,6 +2,7 @@
 
 use serde::Deserialize;
 
+use super::SaslExtensions;
 use crate::sasl::SaslError;
 
 /// Stands between the parts of a message, and is the client's whole answer to the news that it has failed.
@@ -45,9 +46,17 @@ impl<'m> BearerInitialResponse<'m> {
         Ok(Self { acts_as, token })
     }
 
-    pub(in crate::sasl) fn write(self) -> Vec<u8> {
+    pub(in crate::sasl) fn write(self, extensions: &SaslExtensions) -> Vec<u8> {
         let (acts_as, token) = (self.acts_as, self.token);
-        format!("n,{acts_as},{SEPARATOR}auth=Bearer {token}{SEPARATOR}{SEPARATOR}").into_bytes()
+        let mut parts = vec![format!("n,{acts_as},"), format!("auth=Bearer {token}")];
+        parts.extend(
+            extensions
+                .0
+                .iter()
+                .map(|(name, value)| format!("{name}={value}")),
+        );
+        parts.push(SEPARATOR.to_string());
+        parts.join(&SEPARATOR.to_string()).into_bytes()
     }
 }
 
@@ -89,7 +98,9 @@ mod tests {
             acts_as: "",
             token: "x",
         };
-        assert!(BearerInitialResponse::read(&own.write()).is_ok_and(|read| read == own));
+        let written = own.write(&SaslExtensions::default());
+        assert_eq!(written, b"n,,\x01auth=Bearer x\x01\x01");
+        assert!(BearerInitialResponse::read(&written).is_ok_and(|read| read == own));
     }
 
     #[test]

@@ -12,6 +12,7 @@
 
 mod accounts;
 mod check;
+mod extensions;
 mod groups;
 mod keys;
 mod location;
@@ -24,6 +25,7 @@ mod tests;
 
 pub use accounts::{UserNamePattern, is_public_provider};
 pub use check::{BearerIdentity, BearerTokenError, ExpectedClaims};
+pub use extensions::SaslExtensions;
 pub use keys::{JsonWebKeySet, JwksError};
 pub use location::{OAuthEndpoint, OAuthEndpointError};
 
