@@ -6,12 +6,12 @@ use client::IsolationLevel;
 use client::consumer::SliceRequest;
 use client::mirror_append::MirrorAppendOutcome;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use protocol::mirror_batch::{self, NO_EPOCH};
 use protocol::records::Batch;
 use tokio::sync::OnceCell;
 use types::{ErrorCode, Offset, TopicPartition};
 
 use crate::formats::CopyPosition;
-use crate::mirror_batch::{self, NO_EPOCH};
 use crate::mirror_topic::{self, AT_ONCE, AppendContent, MirrorLink};
 use crate::pair::{PartitionEndpoint, topic_id};
 use crate::records::{PositionedRecord, PositionedRecords};

@@ -43,7 +43,6 @@ mod key_comparison;
 mod left_behind;
 mod logs;
 pub mod migrate;
-mod mirror_batch;
 mod mirror_topic;
 mod offset_ledger;
 mod offset_translator;

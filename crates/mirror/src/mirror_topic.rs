@@ -13,11 +13,12 @@ use client::mirror_append::{MirrorAppend, MirrorAppendOutcome};
 use config::MIRROR_SOURCE_CONFIG;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use protocol::mirror_append::SINCE_LEVEL;
+use protocol::mirror_batch;
 use tokio::time::{Instant, sleep};
 use types::{ErrorCode, Offset, Uuid};
 
 use crate::pair::PartitionEndpoint;
-use crate::{AliasedCluster, ClusterPair, Error, Result, mirror_batch};
+use crate::{AliasedCluster, ClusterPair, Error, Result};
 
 /// Topics or partitions that are worked on at the same time.
 pub(crate) const AT_ONCE: usize = 16;

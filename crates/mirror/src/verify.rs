@@ -4,6 +4,7 @@ use std::ops::Range;
 
 use client::IsolationLevel;
 use futures_util::{StreamExt as _, stream};
+use protocol::mirror_batch;
 use types::{Clock as _, Offset, SystemClock, TopicPartition};
 
 use crate::anchors::OffsetAnchor;
@@ -17,7 +18,7 @@ use crate::range_reader::LogRangeReader;
 use crate::records::{BatchSource as _, RecordCursor};
 use crate::topics::shortened::{self, CopyCleanup};
 use crate::topics::{self, TopicToCopy};
-use crate::{ClusterPair, Error, Result, journal, mirror_batch, skipped_records};
+use crate::{ClusterPair, Error, Result, journal, skipped_records};
 
 /// Partitions that are read at the same time.
 const AT_ONCE: usize = 4;
@@ -277,10 +278,9 @@ async fn check(
 /// has reported.
 async fn promotion_gap_end(mut range: LogRangeReader) -> Result<Option<Offset>> {
     let next = range.next_batch().await?;
-    let gap = next.map(|batch| batch.header).filter(|header| {
-        mirror_batch::is_gap(header)
-            && mirror_batch::source_epoch(header) == Some(mirror_batch::NO_EPOCH)
-    });
+    let gap = next
+        .map(|batch| batch.header)
+        .filter(mirror_batch::is_promotion_gap);
     Ok(gap.map(|header| header.next_offset()))
 }
 

@@ -29,6 +29,7 @@ pub mod frame;
 mod message;
 pub mod messages;
 pub mod mirror_append;
+pub mod mirror_batch;
 pub mod records;
 pub mod wire;
 

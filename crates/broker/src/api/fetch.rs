@@ -8,6 +8,7 @@
 //!                                       └── woken or overdue ◄── watch every partition
 //! ```
 
+mod empty_batches;
 mod nearest;
 mod pass;
 mod poll;
@@ -24,6 +25,8 @@ use types::ErrorCode;
 
 use super::RequestContext;
 use crate::access::ClientIdentity;
+use empty_batches::EmptyBatchPolicy;
+use nearest::ReplicaSelector;
 use pass::FetchParams;
 use poll::DelayedFetch;
 
@@ -82,22 +85,25 @@ fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
         ctx.version() >= FIRST_VERSION_WITH_RACK,
     );
     let is_inferred = request.rack_id.is_empty();
-    // A tool that does not wait, or that connects for each fetch, would take a redirect for the end of the log.
-    let selects = may_follow
-        && has_rack_selector(&ctx.state.core.config)
-        && !(is_inferred && (is_one_shot || connection.is_young()));
-    // A copy: a slice would keep the connection's read buffer for as long as the fetch waits.
+    let returns_to_leader = may_follow && nearest::returns_to_leader(connection.library());
+    // A tool that does not wait would take a redirect for the end of the log.
+    let selects =
+        may_follow && has_rack_selector(&ctx.state.core.config) && !(is_inferred && is_one_shot);
     let locate = |rack: Option<&str>| {
         (
             zones.relation_to(rack),
-            rack.filter(|_| selects).map(Into::into),
+            selects.then(|| ReplicaSelector::new(ctx, rack, is_inferred, returns_to_leader)),
         )
     };
-    let (zone, rack) = if is_inferred {
+    let (zone, selector) = if is_inferred {
         zones.client_racks.with_rack(connection.peer.ip(), locate)
     } else {
         locate(Some(&request.rack_id))
     };
+    let is_never_redirected = is_inferred && !returns_to_leader;
+    if is_never_redirected {
+        zones.on_fetch_not_redirected(connection, zone, &*ctx.state.core.clock);
+    }
     FetchParams {
         version: ctx.version(),
         is_committed_only: request.isolation_level == 1,
@@ -107,8 +113,13 @@ fn params(ctx: &RequestContext<'_>, request: &FetchRequest) -> FetchParams {
         ),
         is_one_shot,
         may_follow,
-        rack,
-        inferred_for: is_inferred.then_some(connection.id),
+        empty_batches: EmptyBatchPolicy::of(
+            connection.library(),
+            ctx.version(),
+            request.session_epoch,
+        ),
+        selector,
+        is_never_redirected,
         zone,
         identity: ctx
             .state

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use config::MIRROR_SOURCE_CONFIG;
+use protocol::messages::api_versions::ApiVersionsRequest;
 use protocol::messages::delete_records::{
     DeleteRecordsPartition, DeleteRecordsRequest, DeleteRecordsTopic,
 };
@@ -27,8 +28,8 @@ use crate::background::cleaner::clean_once;
 use crate::partition::{Partition, PartitionAppendError, VerificationGuard};
 
 const SOURCE: &str = "cluster/topic";
-const FAR: Offset = 5_000_000_000;
-const SOURCE_EPOCH: i32 = 7;
+pub(super) const FAR: Offset = 5_000_000_000;
+pub(super) const SOURCE_EPOCH: i32 = 7;
 
 type AppendResult = Result<MirrorAppendOutcome, ErrorCode>;
 
@@ -55,21 +56,21 @@ fn edited(batch: &Bytes, edit: impl FnOnce(&mut BatchHeader)) -> Bytes {
     [&header.encode()[..], records].concat().into()
 }
 
-fn at(base_offset: Offset, batch: &Bytes) -> Bytes {
+pub(super) fn at(base_offset: Offset, batch: &Bytes) -> Bytes {
     edited(batch, |header| {
         header.base_offset = base_offset;
         header.base_sequence = SOURCE_EPOCH;
     })
 }
 
-fn gap(base_offset: Offset, last_offset_delta: i32) -> Bytes {
+pub(super) fn gap(base_offset: Offset, last_offset_delta: i32) -> Bytes {
     edited(&at(base_offset, &batch(&["a"])), |header| {
         (header.record_count, header.batch_length) = (0, 49);
         header.last_offset_delta = last_offset_delta;
     })
 }
 
-fn append(expected_end: Offset, batches: &[Bytes]) -> MirrorAppendPartition {
+pub(super) fn append(expected_end: Offset, batches: &[Bytes]) -> MirrorAppendPartition {
     MirrorAppendPartition {
         topic_id: topic_id("t").0,
         partition: 0,
@@ -122,11 +123,11 @@ async fn send_all(
         .collect()
 }
 
-async fn send(state: &Arc<BrokerState>, append: MirrorAppendPartition) -> AppendResult {
+pub(super) async fn send(state: &Arc<BrokerState>, append: MirrorAppendPartition) -> AppendResult {
     send_all(state, PATIENT_MS, vec![append]).await[0]
 }
 
-fn replica(broker: &TestBroker) -> Arc<Partition> {
+pub(super) fn replica(broker: &TestBroker) -> Arc<Partition> {
     broker
         .state
         .core
@@ -139,7 +140,8 @@ fn end_of(broker: &TestBroker) -> Offset {
     replica(broker).log().lock().log_end_offset()
 }
 
-async fn mirror_topic(configs: &[(&str, &str)]) -> (TestBroker, Client) {
+/// The client gets the stored batches, as a mirror does.
+pub(super) async fn mirror_topic(configs: &[(&str, &str)]) -> (TestBroker, Client) {
     let broker = TestBroker::start().await;
     broker.create_topic("t", 1).await;
     broker.apply(vec![source(Some(SOURCE))]).await;
@@ -147,6 +149,12 @@ async fn mirror_topic(configs: &[(&str, &str)]) -> (TestBroker, Client) {
         broker.set_topic_config("t", key, value).await;
     }
     let client = broker.client().await;
+    let handshake = ApiVersionsRequest {
+        client_software_name: "raudal-client".into(),
+        client_software_version: "0.5.0".into(),
+        ..ApiVersionsRequest::default()
+    };
+    client.call(&handshake, 3).await;
     (broker, client)
 }
 

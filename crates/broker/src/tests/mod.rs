@@ -11,6 +11,7 @@ mod client_metrics;
 mod coordinators;
 mod deletion;
 mod directory_moves;
+mod empty_batches;
 mod expiry;
 mod failed_disk;
 mod fairness;

@@ -4,11 +4,11 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use protocol::mirror_batch::{self, NO_EPOCH};
 use protocol::records::{Batch, BatchBuilder, TimestampType, with_log_append_time};
 use types::Offset;
 
 use super::outbound::{MirrorAppendFields, PackedRecords};
-use crate::mirror_batch::{self, NO_EPOCH};
 use crate::mirror_topic::MirrorLink;
 use crate::records::{PositionedRecord, PositionedRecords};
 use crate::{Error, Result};
@@ -64,9 +64,13 @@ impl SameOffsetPacker {
             }
         }
         if writer.end < offsets.end {
-            writer
-                .small
-                .extend(mirror_batch::gap(offsets.end, last_epoch));
+            let last = batches.last().map(|batch| &batch.header);
+            writer.small.extend(match last {
+                Some(empty) if empty.is_empty() && empty.next_offset() == offsets.end => {
+                    mirror_batch::copy_of_empty(empty)
+                }
+                _ => mirror_batch::gap(offsets.end, last_epoch),
+            });
         }
         writer.flush();
         let before = std::mem::replace(&mut self.log, start..offsets.end);
@@ -156,7 +160,7 @@ fn runs_from(batch: &Batch, from: Offset) -> Result<Vec<Batch>> {
 
 #[cfg(test)]
 mod tests {
-    use protocol::records::{Compression, split_batches};
+    use protocol::records::{Compression, empty_batch, split_batches};
     use types::LeaderEpoch;
 
     use super::*;
@@ -204,6 +208,23 @@ mod tests {
         assert_eq!(spans(&batches), [(70, 71, Some(3)), (71, 72, Some(4))]);
         assert!(!batches[0].header.is_transactional() && !batches[0].header.has_producer());
         assert_eq!(outbound.mirror_append.unwrap().expected_end, 60);
+    }
+
+    #[test]
+    fn only_the_gap_of_a_marker_passes_for_one() {
+        let emptied = empty_batch(&batch(8, &["a"]).header).1.to_vec().into();
+        for (last, is_marker) in [
+            (emptied, false),
+            (mirror_batch::gap(9, NO_EPOCH), false),
+            (mirror_batch::gap(9, 2), true),
+        ] {
+            let mut last = Batch::parse(&last).unwrap();
+            last.header.partition_leader_epoch = LeaderEpoch(4);
+            let outbound = packer(5).pack(&[last], 5..9, 4, 0).unwrap().unwrap();
+            let copy = sent(&outbound)[0].header;
+            assert_eq!(copy.next_offset(), 9);
+            assert_eq!(mirror_batch::replaces_marker(&copy), is_marker);
+        }
     }
 
     #[test]

@@ -9,6 +9,7 @@ use std::time::Duration;
 use client::admin::NewTopic;
 use client::metadata::Topic;
 use client::{IsolationLevel, OffsetSpec};
+use protocol::mirror_batch;
 use tokio::time::sleep;
 use types::{Offset, TopicPartition, Uuid};
 
@@ -27,7 +28,7 @@ use crate::range_reader::LogRangeReader;
 use crate::records::BatchSource as _;
 use crate::settings::NameFilter;
 use crate::topics::{self, TopicToCopy, configs};
-use crate::{ClusterPair, Error, Result, journal, mirror_batch};
+use crate::{ClusterPair, Error, Result, journal};
 
 /// The pause between two reads of a state that is about to change.
 const POLL_EVERY: Duration = Duration::from_millis(200);

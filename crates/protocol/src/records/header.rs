@@ -115,6 +115,12 @@ impl BatchHeader {
         })
     }
 
+    /// Whether the batch is only a header. A corrupt record count alone does not make it so.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.record_count == 0 && self.size_in_bytes() == HEADER_LEN
+    }
+
     /// Encodes the header. `crc` is written as it is.
     #[must_use]
     pub fn encode(&self) -> [u8; HEADER_LEN] {

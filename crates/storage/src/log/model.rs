@@ -161,4 +161,6 @@ pub struct ReadResult {
     pub first_offset: Offset,
     /// Where to continue reading: the offset after the last batch, or the requested offset if nothing was read.
     pub next_offset: Offset,
+    /// `false` if every batch is known to have records.
+    pub may_have_empty_batch: bool,
 }

@@ -267,6 +267,7 @@ impl LogReader {
                     bytes: found.bytes,
                     first_offset: found.first_offset,
                     next_offset: found.next_offset,
+                    may_have_empty_batch: found.may_have_empty_batch,
                 };
                 return if is_doubted {
                     self.check_epochs(segment, read)
@@ -279,6 +280,7 @@ impl LogReader {
             bytes: Bytes::new(),
             first_offset: offset,
             next_offset: offset,
+            may_have_empty_batch: false,
         })
     }
 

@@ -59,6 +59,7 @@ pub(crate) struct FoundBatches {
     pub(crate) next_offset: Offset,
     /// Whether the bytes may have come from the disk, so that their checksums were verified.
     pub(crate) is_from_disk: bool,
+    pub(crate) may_have_empty_batch: bool,
 }
 
 impl FoundBatches {
@@ -69,6 +70,7 @@ impl FoundBatches {
             first_offset: wanted.offset,
             next_offset: wanted.offset,
             is_from_disk: false,
+            may_have_empty_batch: false,
         }
     }
 }
@@ -80,6 +82,7 @@ struct Part {
     end: usize,
     first_offset: Offset,
     next_offset: Offset,
+    has_empty_batch: bool,
 }
 
 impl Part {
@@ -424,6 +427,7 @@ impl LogSegment {
             *previous = PreviousBatch::of(&header);
             part.end = at;
             part.next_offset = header.next_offset();
+            part.has_empty_batch |= header.record_count == 0;
         }
         match part {
             Some(part) => Ok(SearchResult::Part(part)),
@@ -452,6 +456,7 @@ impl LogSegment {
             first_offset: part.first_offset,
             next_offset,
             is_from_disk: verified.is_some(),
+            may_have_empty_batch: part.has_empty_batch,
         })
     }
 

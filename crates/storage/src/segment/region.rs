@@ -31,7 +31,7 @@ const LOAD_BYTES: usize = 256 * 1024;
 /// Complete batches of one segment that are still in its file.
 #[derive(Debug, Clone)]
 pub struct RegionRead {
-    /// The batches, the first of which contains the requested offset.
+    /// The batches, the first of which contains the requested offset. All have records.
     pub region: Arc<dyn FileRegion>,
     /// Base offset of the first batch.
     pub first_offset: Offset,
@@ -134,6 +134,10 @@ impl LogSegment {
                 || header.next_offset() > wanted.max_offset_exclusive
             {
                 break;
+            }
+            // A fetch has to remove an empty batch, which it cannot do in a region.
+            if first.is_some() && header.record_count == 0 {
+                return None;
             }
             (position, next_offset) = (end, header.next_offset());
         }

@@ -4,16 +4,15 @@ use std::cell::{Cell, RefCell};
 use std::ops::Range;
 use std::sync::Arc;
 
-use protocol::messages::fetch::{
-    AbortedTransaction, EpochEndOffset, LeaderIdAndEpoch, PartitionData,
-};
-use protocol::{ApiKey, RecordSet, Str};
+use protocol::messages::fetch::{EpochEndOffset, LeaderIdAndEpoch, PartitionData};
+use protocol::{ApiKey, RecordSet};
 use security::acl::{Operation, ResourceKind};
 use storage::{LogReader, ReadError};
 use types::{ErrorCode, LeaderEpoch, NodeId, Offset};
 
-use super::nearest;
-use super::read::{FetchReadMode, FetchReadParams};
+use super::empty_batches::EmptyBatchPolicy;
+use super::nearest::ReplicaSelector;
+use super::read::{FetchReadMode, FetchReadParams, FetchedRecords};
 use super::remote::{self, RemoteFetchOutcome, RemoteFetchProgress};
 use crate::access::ClientIdentity;
 use crate::api::leader_hints::ResponseLeaderHints;
@@ -34,6 +33,8 @@ const UNKNOWN_OFFSET: Offset = -1;
 const LOOKS_MAX: usize = 3;
 /// A search for a region takes system calls, and a fetch may have thousands of partitions that yield none.
 const FRUITLESS_SEARCHES_MAX: usize = 8;
+/// After this many reads that have found only empty batches, a pass continues on a worker thread.
+const EMPTY_READS_MAX: usize = 16;
 
 /// The parameters that apply to all partitions of a fetch. Kafka: `FetchParams`.
 #[derive(Clone, Debug)]
@@ -47,10 +48,11 @@ pub(super) struct FetchParams {
     pub(super) is_one_shot: bool,
     /// Whether a follower may serve the fetch (KIP-392).
     pub(super) may_follow: bool,
-    /// The consumer's rack, if a preferred read replica is to be selected.
-    pub(super) rack: Option<Str>,
-    /// The ID of the connection, if the consumer has named no rack itself.
-    pub(super) inferred_for: Option<u64>,
+    pub(super) empty_batches: EmptyBatchPolicy,
+    /// `None` if the broker that the consumer asks serves it.
+    pub(super) selector: Option<ReplicaSelector>,
+    /// The consumer has named no rack, and its library is not redirected to an inferred one.
+    pub(super) is_never_redirected: bool,
     pub(super) zone: ZoneRelation,
     /// The client's identity, if there is an authorizer.
     pub(super) identity: Option<ClientIdentity>,
@@ -274,9 +276,6 @@ impl Look<'_> {
             partition.readable_anywhere(current)
         };
         let readable = readable.map_err(lookup::code_of)?;
-        if self.is_lagging_follower(&partition, &readable, requested_partition.fetch_offset) {
-            return Err(ErrorCode::NotLeaderOrFollower.into());
-        }
         let mut seen = FetchPartitionStatus {
             leader_epoch: readable.leader_epoch,
             up_to: self.up_to(&readable),
@@ -296,7 +295,7 @@ impl Look<'_> {
             preferred_read_replica: -1,
             ..PartitionData::default()
         };
-        if let Some(replica) = self.nearest(requested_partition, &seen.partition, &readable) {
+        if let Some(replica) = self.preferred_replica(requested_partition, &seen, &readable)? {
             answer.preferred_read_replica = replica.0;
             return Ok((answer, seen));
         }
@@ -316,14 +315,11 @@ impl Look<'_> {
             is_first,
             is_committed_only: self.params.is_committed_only,
         };
-        check_gaps(&readable, read.offset..read.offset, &seen)?;
-        let (records, next_offset, aborted) = if readable.is_remote(read.offset) {
-            self.read_remote(&readable, read, &mut seen, remote)?
-        } else {
-            self.read(&readable.reader, read, &seen.partition)?
-        };
-        // In a log that Kafka has compacted, the segment before a gap can end below it.
-        check_gaps(&readable, read.offset..next_offset, &seen)?;
+        let found = self.read_past_empty_batches(&readable, read, &mut seen, remote)?;
+        let (records, next_offset, aborted) = (found.records, found.next_offset, found.aborted);
+        if let Some(end) = found.apparent_end {
+            (answer.high_watermark, answer.last_stable_offset) = (end, end);
+        }
         answer.aborted_transactions = read.is_committed_only.then_some(aborted);
         // What does not fit behind other partitions' records comes first the next time.
         seen.has_more = !seen.awaits_storage
@@ -334,6 +330,40 @@ impl Look<'_> {
         seen.record_bytes = records.len();
         answer.records = Some(records);
         Ok((answer, seen))
+    }
+
+    /// Reads from the bucket or the disk until there is something to return, or the log ends.
+    fn read_past_empty_batches(
+        self,
+        readable: &PartitionReadView,
+        read: FetchReadParams,
+        seen: &mut FetchPartitionStatus,
+        remote: &mut RemoteFetchProgress,
+    ) -> Result<FetchedRecords, Refusal> {
+        let (left_bytes, chunk_count) =
+            (self.memory.left_bytes.get(), remote.finished_chunks.len());
+        let (mut rest, mut empty_read_count) = (read, 0);
+        loop {
+            check_gaps(readable, read.offset..rest.offset, seen)?;
+            let mut found = if readable.is_remote(rest.offset) {
+                self.read_remote(readable, rest, seen, remote)?
+            } else {
+                self.read(&readable.reader, rest, &seen.partition)?
+            };
+            // In a log that Kafka has compacted, the segment before a gap can end below it.
+            check_gaps(readable, read.offset..found.next_offset, seen)?;
+            if !(self.params.empty_batches).apply(&mut found, read, readable.log_end_offset) {
+                return Ok(found);
+            }
+            empty_read_count += 1;
+            if empty_read_count == EMPTY_READS_MAX && self.reading == FetchReadMode::Cached {
+                return Err(Refusal::Cold);
+            }
+            rest.offset = found.next_offset;
+            self.memory.left_bytes.set(left_bytes);
+            // If the next chunk has to be downloaded, the client's next fetch needs these chunks again.
+            remote.finished_chunks.truncate(chunk_count);
+        }
     }
 
     /// Whether the consumer may read the topic.
@@ -365,44 +395,20 @@ impl Look<'_> {
     }
 
     /// Where the consumer should go instead.
-    fn nearest(
+    fn preferred_replica(
         self,
         requested_partition: &FetchPartitionParams,
-        partition: &Partition,
+        seen: &FetchPartitionStatus,
         readable: &PartitionReadView,
-    ) -> Option<NodeId> {
-        let rack = self.params.rack.as_deref()?;
-        let (leader, offset) = (self.state.core.node_id(), requested_partition.fetch_offset);
-        let replica = nearest::replica(self.view, partition, readable, leader, rack, offset)?;
-        // Without records to read, a consumer that comes back at the same offset would prove nothing.
-        let is_allowed = self.params.inferred_for.is_none_or(|connection| {
-            let redirects = &self.state.core.zones.redirects;
-            offset < self.up_to(readable) && redirects.allows((connection, partition.key()), offset)
-        });
-        is_allowed.then_some(replica)
-    }
-
-    /// Whether a redirected consumer would wait for records that the leader may already have. This broker need not know
-    /// the rack that the leader has inferred.
-    fn is_lagging_follower(
-        self,
-        partition: &Partition,
-        readable: &PartitionReadView,
-        offset: Offset,
-    ) -> bool {
-        let (topic_id, index) = partition.key();
-        let is_out_of_sync = || {
-            // The published image stays behind while the disk hangs, which is also when replication stops.
-            let image = self.state.core.metadata_cache.routing();
-            let known = image.partition(topic_id, index);
-            known.is_some_and(|known| !known.isr.contains(&self.state.core.node_id()))
+    ) -> Result<Option<NodeId>, ErrorCode> {
+        let Some(selector) = &self.params.selector else {
+            return Ok(None);
         };
-        !readable.is_leader
-            && (self.params.rack.is_some()
-                || (nearest::has_rack_selector(&self.state.core.config)
-                    && !self.params.is_one_shot))
-            && offset >= self.up_to(readable)
-            && (readable.is_disconnected || is_out_of_sync())
+        let (replica, offset) = (
+            (&*seen.partition, readable),
+            requested_partition.fetch_offset,
+        );
+        selector.select(&self.state.core, self.view, replica, offset, seen.up_to)
     }
 
     /// End (exclusive) of what this reader may see.
@@ -477,7 +483,7 @@ impl Look<'_> {
         read: FetchReadParams,
         seen: &mut FetchPartitionStatus,
         remote: &mut RemoteFetchProgress,
-    ) -> Result<(RecordSet, Offset, Vec<AbortedTransaction>), Refusal> {
+    ) -> Result<FetchedRecords, Refusal> {
         let max_bytes = read.max_bytes.min(self.memory.left_bytes.get());
         let limited = FetchReadParams { max_bytes, ..read };
         match remote.read(
@@ -489,7 +495,7 @@ impl Look<'_> {
         ) {
             RemoteFetchOutcome::Records(found) => {
                 self.memory
-                    .count_read(found.0.len(), max_bytes < read.max_bytes);
+                    .count_read(found.records.len(), max_bytes < read.max_bytes);
                 Ok(found)
             }
             RemoteFetchOutcome::Local => {
@@ -502,7 +508,7 @@ impl Look<'_> {
             }
             RemoteFetchOutcome::Downloading => {
                 seen.awaits_storage = true;
-                Ok((RecordSet::new(), read.offset, Vec::new()))
+                Ok(FetchedRecords::none(read.offset))
             }
             RemoteFetchOutcome::Failed => {
                 seen.awaits_storage = true;
@@ -511,14 +517,14 @@ impl Look<'_> {
         }
     }
 
-    /// The records, where to go on reading, and the aborted transactions among them if the reader asks for those.
+    /// Reads from one segment of the local log.
     fn read(
         self,
         reader: &LogReader,
         read: FetchReadParams,
         partition: &Partition,
-    ) -> Result<(RecordSet, Offset, Vec<AbortedTransaction>), Refusal> {
-        let nothing = || Ok((RecordSet::new(), read.offset, Vec::new()));
+    ) -> Result<FetchedRecords, Refusal> {
+        let nothing = || Ok(FetchedRecords::none(read.offset));
         if read.offset >= read.up_to {
             return nothing();
         }
@@ -538,8 +544,7 @@ impl Look<'_> {
             Ok((result, aborted)) => {
                 let is_cut_short = is_limited && result.next_offset < read.up_to;
                 self.memory.count_read(result.bytes.len(), is_cut_short);
-                let records = self.state.response_budget.charge(result.bytes);
-                Ok((records, result.next_offset, aborted))
+                Ok(FetchedRecords::in_memory(self.state, result, aborted))
             }
             Err(ReadError::WouldBlock) => Err(Refusal::Cold),
             Err(ReadError::OffsetOutOfRange { .. }) => Err(self.out_of_range().into()),

@@ -6,6 +6,7 @@ use storage::{LogReader, ReadError, ReadResult};
 use types::Offset;
 
 use crate::partition::Partition;
+use crate::state::BrokerState;
 
 /// Whether a read may block on the disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,6 +28,43 @@ pub(super) struct FetchReadParams {
     pub(super) is_first: bool,
     /// `read_committed`: the consumer leaves out the records of the transactions that are named.
     pub(super) is_committed_only: bool,
+}
+
+/// What a read from one partition has found.
+pub(super) struct FetchedRecords {
+    pub(super) records: RecordSet,
+    /// Where to continue reading.
+    pub(super) next_offset: Offset,
+    pub(super) aborted: Vec<AbortedTransaction>,
+    pub(super) may_have_empty_batch: bool,
+    /// The high watermark to report, if the client cannot reach the real one.
+    pub(super) apparent_end: Option<Offset>,
+}
+
+impl FetchedRecords {
+    pub(super) fn none(offset: Offset) -> Self {
+        Self {
+            records: RecordSet::new(),
+            next_offset: offset,
+            aborted: Vec::new(),
+            may_have_empty_batch: false,
+            apparent_end: None,
+        }
+    }
+
+    /// Charges the batches to the broker's budget for responses.
+    pub(super) fn in_memory(
+        state: &BrokerState,
+        read: ReadResult,
+        aborted: Vec<AbortedTransaction>,
+    ) -> Self {
+        Self {
+            records: state.response_budget.charge(read.bytes),
+            aborted,
+            may_have_empty_batch: read.may_have_empty_batch,
+            ..Self::none(read.next_offset)
+        }
+    }
 }
 
 impl FetchReadParams {
@@ -52,19 +90,19 @@ impl FetchReadParams {
         Ok((read, to_wire(aborted)))
     }
 
-    /// The records as a region of the page cache, the offset after them, and the aborted transactions among them. `None`
-    /// if they have to be read.
-    pub(super) fn find_region(
-        self,
-        reader: &LogReader,
-    ) -> Option<(RecordSet, Offset, Vec<AbortedTransaction>)> {
+    /// The records as a region of the page cache. `None` if they have to be read.
+    pub(super) fn find_region(self, reader: &LogReader) -> Option<FetchedRecords> {
         let found = reader.try_find_region(self.offset, self.max_bytes, self.up_to)?;
         let aborted = if self.is_committed_only {
             to_wire(reader.try_aborted_in_region(&found)?)
         } else {
             Vec::new()
         };
-        Some((found.region.into(), found.next_offset, aborted))
+        Some(FetchedRecords {
+            records: found.region.into(),
+            aborted,
+            ..FetchedRecords::none(found.next_offset)
+        })
     }
 }
 

@@ -1,11 +1,10 @@
 //! The part of a fetch that reads from the bucket.
 
 use metadata::TieringMode;
-use protocol::RecordSet;
 use protocol::messages::fetch::AbortedTransaction;
 use types::Offset;
 
-use super::read::FetchReadParams;
+use super::read::{FetchReadParams, FetchedRecords};
 use crate::partition::{Partition, PartitionReadView};
 use crate::remote::read::{self, RemoteCacheKey, RemoteCacheMiss, RemoteReadParams};
 use crate::state::BrokerState;
@@ -23,8 +22,7 @@ pub(super) struct RemoteFetchProgress {
 
 /// The result of a read below the local start offset.
 pub(super) enum RemoteFetchOutcome {
-    /// The records, the offset after them, and the aborted transactions among them.
-    Records((RecordSet, Offset, Vec<AbortedTransaction>)),
+    Records(FetchedRecords),
     /// The next record is in the local log.
     Local,
     Downloading,
@@ -48,7 +46,7 @@ impl RemoteFetchProgress {
             ..
         } = params;
         if offset >= up_to || (max_bytes == 0 && !is_first) {
-            return RemoteFetchOutcome::Records((RecordSet::new(), offset, Vec::new()));
+            return RemoteFetchOutcome::Records(FetchedRecords::none(offset));
         }
         let params = RemoteReadParams {
             offset,
@@ -65,8 +63,11 @@ impl RemoteFetchProgress {
                     producer_id: transaction.producer_id.0,
                     first_offset: transaction.first_offset,
                 });
-                let records = state.response_budget.charge(found.read.bytes);
-                RemoteFetchOutcome::Records((records, found.read.next_offset, aborted.collect()))
+                RemoteFetchOutcome::Records(FetchedRecords::in_memory(
+                    state,
+                    found.read,
+                    aborted.collect(),
+                ))
             }
             Ok(None) => RemoteFetchOutcome::Local,
             Err(miss) => {

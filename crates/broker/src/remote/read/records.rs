@@ -151,6 +151,7 @@ impl PartitionObjects<'_> {
                 bytes: found.chunk.slice(positions, &self.reader.pins),
                 first_offset,
                 next_offset,
+                may_have_empty_batch: true,
             },
         }))
     }

@@ -244,6 +244,23 @@ fn small_batches_and_small_reads_are_not_regions() {
 }
 
 #[test]
+fn an_empty_batch_is_reported_and_is_in_no_region() {
+    let dir = RealLogDir::new();
+    let mut log = dir.filled(&LARGE);
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.set_base_offset(10);
+    (builder.append(NOW_MS, None, Some(&vec![0; 150_000]), &[])).unwrap();
+    log.append_mirrored(vec![builder.build().unwrap()], EPOCH)
+        .unwrap();
+    for (offset, up_to, has_empty) in [(0, 11, true), (0, 8, false), (10, 11, false)] {
+        let read = log.reader().read(offset, ALL_BYTES, up_to, true).unwrap();
+        assert_eq!(read.may_have_empty_batch, has_empty);
+        let region = log.reader().try_find_region(offset, ALL_BYTES, up_to);
+        assert_eq!(region.is_some(), dir.has_regions && !has_empty);
+    }
+}
+
+#[test]
 fn after_a_reopen_batches_are_a_region_only_when_a_read_has_verified_them() {
     let dir = RealLogDir::new();
     let log = dir.reopen(dir.filled(&LARGE));
