@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
-use net::server::{ConnectionContext, ServiceReply, next_connection_id};
+use net::server::{ClientLibrary, ConnectionContext, ServiceReply, next_connection_id};
 use protocol::ApiKey;
 use tokio::sync::Notify;
 use tokio::time::sleep;
@@ -70,8 +70,10 @@ impl ClientRedirection {
                 // librdkafka looks for its coordinator on any open connection, and waits for half a second after each failure.
                 // Java's producer doubles its backoff with each attempt that it makes here. Both retry a refused connection.
                 let is_refused = is_early
-                    && (connection.entry.as_ref())
-                        .is_some_and(|entry| entry.is_librdkafka() || entry.is_java_client());
+                    && matches!(
+                        connection.library(),
+                        ClientLibrary::Librdkafka(_) | ClientLibrary::Java(_)
+                    );
                 ServiceReply::Later(Box::pin(async move {
                     sleep(HANDSHAKE_DELAY).await;
                     (!is_refused).then_some(frame)

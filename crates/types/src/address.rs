@@ -1,7 +1,7 @@
 //! Network addresses: `host:port` in Kafka's format, with IPv6 addresses in brackets.
 
 use std::fmt;
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 
 /// A host and a port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -74,6 +74,23 @@ impl fmt::Display for HostPort {
     }
 }
 
+/// A peer's address as all other code expects it. A socket that listens on both IP versions reports an IPv4 peer as
+/// `::ffff:a.b.c.d`.
+#[must_use]
+pub fn canonical_peer(mut peer: SocketAddr) -> SocketAddr {
+    peer.set_ip(peer.ip().to_canonical());
+    peer
+}
+
+/// An address as Kafka prints it (Java's `InetAddress.getHostAddress`): IPv6 has all eight groups.
+#[must_use]
+pub fn java_host_address(ip: IpAddr) -> String {
+    match ip {
+        IpAddr::V4(ip) => ip.to_string(),
+        IpAddr::V6(ip) => ip.segments().map(|group| format!("{group:x}")).join(":"),
+    }
+}
+
 /// Whether the internet routes to this address.
 #[must_use]
 pub fn is_public_address(ip: IpAddr) -> bool {
@@ -98,6 +115,20 @@ pub fn is_public_address(ip: IpAddr) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_peer_is_printed_as_java_prints_it() {
+        for (peer, expected) in [
+            ("10.9.0.100:1", "10.9.0.100"),
+            ("[::ffff:10.9.0.100]:1", "10.9.0.100"),
+            ("[::1]:1", "0:0:0:0:0:0:0:1"),
+            ("[2001:0DB8::a0:7]:1", "2001:db8:0:0:0:0:a0:7"),
+        ] {
+            let peer = canonical_peer(peer.parse().expect("an address"));
+            assert_eq!(java_host_address(peer.ip()), expected);
+            assert_eq!(peer.port(), 1);
+        }
+    }
 
     #[test]
     fn only_addresses_that_the_internet_routes_are_public() {

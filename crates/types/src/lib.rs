@@ -20,7 +20,7 @@ mod ids;
 mod internal_topics;
 mod uuid;
 
-pub use address::{HostPort, is_public_address};
+pub use address::{HostPort, canonical_peer, is_public_address, java_host_address};
 pub use backoff::ExponentialBackoff;
 pub use checksum::{crc32c, crc32c_append};
 pub use clock::{Clock, ManualClock, SystemClock, TimestampMs};

@@ -25,7 +25,7 @@ use metadata::feature::GROUP_VERSION;
 use net::server::ServiceReply;
 use protocol::{Message, Str};
 use security::acl::{Operation, ResourceKind};
-use types::{ErrorCode, Uuid};
+use types::{ErrorCode, Uuid, java_host_address};
 
 use super::RequestContext;
 use crate::access;
@@ -65,7 +65,7 @@ fn handle_verified(
     }
     let caller = GroupCaller {
         client_id: ctx.client_id().into(),
-        client_host: format!("/{}", ctx.connection.peer.ip()).into(),
+        client_host: format!("/{}", java_host_address(ctx.connection.peer.ip())).into(),
         version: ctx.version(),
         fresh_id: Uuid::from_bytes(random()),
         topic_filter: match request {

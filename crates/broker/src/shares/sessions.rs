@@ -96,7 +96,7 @@ impl ShareSessions {
         let opened = (epoch == Self::INITIAL_EPOCH).then(|| ShareSession {
             key: key.clone(),
             client_id: client_id.into(),
-            client_host: connection.peer.ip().to_canonical(),
+            client_host: connection.peer.ip(),
             principal: access::principal(connection).clone(),
             is_closed: AtomicBool::new(false),
             inner: Mutex::new(SessionState {

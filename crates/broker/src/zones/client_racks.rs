@@ -96,7 +96,7 @@ impl ClientRackCache {
         } else if uses_dns && !entry.is_resolving {
             let (table, resolve) = (Arc::clone(&self.table), Arc::clone(&self.resolve));
             let queued = self.resolvers.run(move || {
-                let rack = resolve(address.to_canonical());
+                let rack = resolve(address);
                 let mut table = table.write();
                 // The sources may have changed meanwhile.
                 if let Some(entry) = table

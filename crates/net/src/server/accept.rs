@@ -17,6 +17,7 @@ use tokio::task::{Id, JoinError};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_util::sync::CancellationToken;
 use tracing::{debug, error, warn};
+use types::canonical_peer;
 
 use super::connection::{ConnectionExit, ListenerState, ServerConnection};
 use super::open_connections::OpenConnections;
@@ -216,7 +217,8 @@ impl<S: RequestService> SocketServer<S> {
         peer: SocketAddr,
         stop: &CancellationToken,
     ) {
-        let ip = peer.ip().to_canonical();
+        let peer = canonical_peer(peer);
+        let ip = peer.ip();
         let max_count = self.connection_counts.borrow().of(ip);
         if connections.count_of(ip) >= max_count {
             self.counters.refused.fetch_add(1, Ordering::Relaxed);

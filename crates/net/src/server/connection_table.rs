@@ -13,6 +13,8 @@ use security::Principal;
 use serde::{Deserialize, Serialize};
 use types::{Clock as _, SystemClock, TimestampMs};
 
+use super::ClientLibrary;
+
 const CLIENT_ID_BYTES_MAX: usize = 128;
 /// The limit for the name of the client's software, and for its version.
 const SOFTWARE_BYTES_MAX: usize = 32;
@@ -47,6 +49,7 @@ struct Activity {
     client_id: InlineName<CLIENT_ID_BYTES_MAX>,
     software_name: InlineName<SOFTWARE_BYTES_MAX>,
     software_version: InlineName<SOFTWARE_BYTES_MAX>,
+    library: ClientLibrary,
     requests: u64,
     bytes_in: u64,
     bytes_out: u64,
@@ -131,22 +134,21 @@ impl ConnectionEntry {
         let mut activity = self.activity.lock();
         activity.software_name.set(name);
         activity.software_version.set(version);
+        activity.library = ClientLibrary::identify(name, version);
     }
 
-    /// Whether the client has named librdkafka as its software. Confluent's wrappers have it in their version.
+    pub(super) fn library(&self) -> ClientLibrary {
+        self.activity.lock().library
+    }
+
+    /// The name and the version of the client's software, or else its client ID.
     #[must_use]
-    pub fn is_librdkafka(&self) -> bool {
+    pub fn client_name(&self) -> Option<String> {
         let activity = self.activity.lock();
-        [&activity.software_name, &activity.software_version]
-            .iter()
-            .filter_map(|name| name.text())
-            .any(|name| name.contains("rdkafka"))
-    }
-
-    /// Whether the client has named Kafka's Java client as its software.
-    #[must_use]
-    pub fn is_java_client(&self) -> bool {
-        self.activity.lock().software_name.text().as_deref() == Some("apache-kafka-java")
+        let software = (activity.software_name.text()).zip(activity.software_version.text());
+        software
+            .map(|(name, version)| format!("{name} {version}"))
+            .or_else(|| activity.client_id.text())
     }
 
     /// Counts a request, and records the principal that the connection has after it.
@@ -178,7 +180,7 @@ impl ConnectionEntry {
         ConnectionStatistics {
             id: self.id,
             listener: listener.to_owned(),
-            address: SocketAddr::new(self.peer.ip().to_canonical(), self.peer.port()).to_string(),
+            address: self.peer.to_string(),
             opened_at: self.opened_at,
             principal: principal.text(),
             client_id: activity.client_id.text(),
@@ -267,20 +269,6 @@ mod tests {
 
     fn register(table: &Arc<ConnectionTable>, id: u64) -> Arc<ConnectionEntry> {
         table.register(id, SocketAddr::from(([127, 0, 0, 1], 1)))
-    }
-
-    #[test]
-    fn librdkafka_is_recognized_by_its_name_or_in_the_version_of_a_wrapper() {
-        let entry = register(&Arc::default(), 1);
-        for (name, version, expected) in [
-            ("librdkafka", "2.16.1", true),
-            ("confluent-kafka-python", "2.16.0-rdkafka-2.16.0", true),
-            ("apache-kafka-java", "4.4.0", false),
-        ] {
-            entry.set_software(name, version);
-            assert_eq!(entry.is_librdkafka(), expected, "{name}");
-            assert_eq!(entry.is_java_client(), !expected, "{name}");
-        }
     }
 
     fn list(table: &Arc<ConnectionTable>) -> ConnectionListing {

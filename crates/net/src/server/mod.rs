@@ -12,6 +12,7 @@ mod admitted_connection;
 mod bind;
 mod bulk;
 mod charges;
+mod client_library;
 mod connection;
 mod connection_rate;
 mod connection_table;
@@ -35,6 +36,7 @@ mod yield_budget;
 pub use accept::{SocketServer, next_connection_id, serve};
 pub use admitted_connection::{AdmittedConnection, serve_admitted};
 pub use bind::{bind, bind_everywhere};
+pub use client_library::{ClientLibrary, LibraryVersion};
 pub use connection::CloseReason;
 pub use connection_rate::ConnectionRates;
 pub use connection_table::{

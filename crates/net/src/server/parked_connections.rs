@@ -78,7 +78,7 @@ impl ConnectionHistory {
 impl ParkedConnection {
     /// The client address under which the connection is counted.
     pub(super) fn ip(&self) -> IpAddr {
-        self.peer.ip().to_canonical()
+        self.peer.ip()
     }
 
     pub(super) fn is_revoked(&self) -> bool {

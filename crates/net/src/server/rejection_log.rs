@@ -158,7 +158,7 @@ pub(super) fn log_refused_handshake(connection: &ConnectionContext, reason: &str
 
 /// The client's address without the port, which changes with each attempt.
 fn address(connection: &ConnectionContext) -> IpAddr {
-    connection.peer.ip().to_canonical()
+    connection.peer.ip()
 }
 
 /// The protocol of clients that connected to the wrong port, recognised by the four bytes where a Kafka frame has its

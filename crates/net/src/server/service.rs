@@ -11,7 +11,7 @@ use protocol::wire::Segments;
 use security::Principal;
 use tokio::time::Instant;
 
-use super::ConnectionEntry;
+use super::{ClientLibrary, ConnectionEntry};
 
 /// How long a connection counts as new.
 const YOUTH: Duration = Duration::from_secs(1);
@@ -21,7 +21,7 @@ const YOUTH: Duration = Duration::from_secs(1);
 pub struct ConnectionContext {
     /// Unique within the process; never reused.
     pub id: u64,
-    /// The client's address.
+    /// The client's address, which is never IPv4-mapped.
     pub peer: SocketAddr,
     /// The server's address.
     pub local: SocketAddr,
@@ -42,6 +42,12 @@ impl ConnectionContext {
     /// just have lost one.
     pub fn is_young(&self) -> bool {
         self.opened.is_some_and(|at| at.elapsed() < YOUTH)
+    }
+
+    /// The library that the client has named.
+    pub fn library(&self) -> ClientLibrary {
+        let entry = self.entry.as_ref();
+        entry.map(|entry| entry.library()).unwrap_or_default()
     }
 
     pub(super) fn count_request(&self, bytes: usize) {

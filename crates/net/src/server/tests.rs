@@ -93,6 +93,9 @@ impl RequestService for TestService {
                 }))
             }
             Some(b'0') => ServiceReply::None,
+            Some(b'@') => {
+                ServiceReply::Now(reply_to(connection.peer.ip().to_string().as_bytes()).into())
+            }
             Some(b'G') => {
                 let groups: String = connection
                     .principal
@@ -537,4 +540,27 @@ async fn stopping_does_not_wait_for_ever() {
     server.stop.cancel();
     server.task.await.expect("served");
     assert!(peer.is_closed().await);
+}
+
+#[tokio::test]
+async fn an_ipv4_client_of_an_ipv6_socket_has_its_ipv4_address() {
+    let Ok(listener) = bind("[::ffff:127.0.0.1]:0".parse().expect("an address")) else {
+        // This machine has no IPv6.
+        return;
+    };
+    let port = listener.local_addr().expect("bound").port();
+    let stop = CancellationToken::new();
+    let service = Arc::new(TestService::default());
+    let task = tokio::spawn(serve(
+        listener,
+        ListenerLimits::default(),
+        service,
+        stop.clone(),
+    ));
+    let connected = TcpStream::connect(("127.0.0.1", port)).await;
+    let mut peer = Peer(connected.expect("connected"));
+    peer.send(&[b"@"]).await;
+    assert_eq!(peer.receive().await.expect("a response"), b"127.0.0.1");
+    stop.cancel();
+    task.await.expect("stopped");
 }

@@ -14,6 +14,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::mpsc::{self, error::TrySendError};
 use tokio::time::{Sleep, sleep, timeout};
 use tokio_stream::Stream;
+use types::canonical_peer;
 
 use super::RpcConnection;
 use super::first_bytes::FirstBytes;
@@ -66,7 +67,7 @@ impl Listener {
                 Ok((socket, peer)) => {
                     // It fails if the caller has gone.
                     if socket.set_nodelay(true).is_ok() {
-                        return Poll::Ready((socket, peer));
+                        return Poll::Ready((socket, canonical_peer(peer)));
                     }
                 }
                 Err(error) => {

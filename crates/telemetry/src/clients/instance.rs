@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use config::client_metrics::{ClientMatchSelector, MetricsSubscription};
 use protocol::records::crc32c;
-use types::Uuid;
+use types::{Uuid, java_host_address};
 
 use super::TelemetryError;
 use super::series::SeriesValues;
@@ -101,7 +101,7 @@ impl ClientInstanceMetadata {
             ClientMatchSelector::ClientId => self.client_id.clone(),
             ClientMatchSelector::SoftwareName => self.software.name.clone(),
             ClientMatchSelector::SoftwareVersion => self.software.version.clone(),
-            ClientMatchSelector::SourceAddress => self.peer.ip().to_canonical().to_string(),
+            ClientMatchSelector::SourceAddress => java_host_address(self.peer.ip()),
             ClientMatchSelector::SourcePort => self.peer.port().to_string(),
         }
     }

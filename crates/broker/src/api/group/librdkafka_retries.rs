@@ -3,6 +3,7 @@
 //! librdkafka gives up on a coordinator that has moved, and never reads the partitions. It does retry a response in which
 //! a partition has `UNSTABLE_OFFSET_COMMIT`, and looks for the coordinator first if the group's error says so.
 
+use net::server::ClientLibrary;
 use protocol::messages::offset_fetch::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopics, OffsetFetchResponseGroup,
 };
@@ -21,9 +22,7 @@ pub(super) struct LibrdkafkaRetries(Vec<OffsetFetchRequestTopics>);
 impl LibrdkafkaRetries {
     /// `None` for other clients, which get the same responses as from Kafka.
     pub(super) fn of(ctx: &RequestContext<'_>, group: &OffsetFetchRequestGroup) -> Option<Self> {
-        let entry = ctx.connection.entry.as_ref()?;
-        entry
-            .is_librdkafka()
+        matches!(ctx.connection.library(), ClientLibrary::Librdkafka(_))
             .then(|| group.topics.clone())?
             .map(Self)
     }
