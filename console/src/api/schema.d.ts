@@ -407,6 +407,10 @@ export interface MeasuredConnection {
   softwareName: string | null;
   softwareVersion: string | null;
 }
+export interface ConsumersNotRedirected {
+  clients: string[];
+  cost: number;
+}
 export interface CoordinatorForecast {
   leaderChanges: number;
   partitionCount: number;
@@ -416,6 +420,7 @@ export interface CoordinatorForecast {
 }
 export interface CostEstimate {
   items: CostItem[];
+  notRedirected: ConsumersNotRedirected;
   prices: CloudPrices;
   savings: CostSaving[];
   total: number;

@@ -37,6 +37,8 @@ pub struct UsageCounters {
     pub produce: ZoneBytes,
     /// To consumers.
     pub fetch: ZoneBytes,
+    /// The part of `fetch` for consumers without a rack whose library is not redirected to an inferred one.
+    pub fetch_not_redirected: ZoneBytes,
     /// Directly to followers.
     pub replication: ZoneBytes,
     /// Requests that write to the bucket or list it.
@@ -59,6 +61,7 @@ impl UsageCounters {
         Self {
             produce: zones(self.produce, earlier.produce),
             fetch: zones(self.fetch, earlier.fetch),
+            fetch_not_redirected: zones(self.fetch_not_redirected, earlier.fetch_not_redirected),
             replication: zones(self.replication, earlier.replication),
             bucket_writes: self.bucket_writes.saturating_sub(earlier.bucket_writes),
             bucket_reads: self.bucket_reads.saturating_sub(earlier.bucket_reads),
@@ -89,4 +92,6 @@ pub struct BrokerUsage {
     pub has_rack_selector: bool,
     /// `raudal.client.rack.dns.enable`.
     pub resolves_client_racks: bool,
+    /// The software or the client IDs of the latest consumers in [`UsageCounters::fetch_not_redirected`].
+    pub clients_not_redirected: Vec<String>,
 }

@@ -1,5 +1,6 @@
 //! Estimates a month of the cloud bill from the brokers' recent traffic and their storage. Machines are not included.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use balance::usage::{
@@ -145,6 +146,16 @@ pub struct CostSaving {
     pub saving: f64,
 }
 
+/// The consumers without `client.rack` that read from leaders because of their library.
+#[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
+pub struct ConsumersNotRedirected {
+    /// The name and the version of their software, or else their client IDs. Each broker reports the latest 20.
+    pub clients: Vec<String>,
+    /// Their part of the monthly cost of consumers in other zones.
+    pub cost: f64,
+}
+
 /// A month of 730 hours at the recent rates.
 #[derive(Clone, Debug, PartialEq, Serialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -163,6 +174,8 @@ pub struct CostEstimate {
     pub total: f64,
     /// The largest comes first.
     pub savings: Vec<CostSaving>,
+    /// No setting of the brokers lowers this part of the bill.
+    pub not_redirected: ConsumersNotRedirected,
 }
 
 impl CostEstimate {
@@ -251,6 +264,7 @@ impl CostEstimate {
             unknown_zone_percent: usage.unknown_percent(),
             total: items.iter().map(|item| item.cost).sum(),
             savings: usage.savings(&prices, soft_deleted_gib),
+            not_redirected: usage.not_redirected(&prices),
             items,
         }
     }
@@ -345,9 +359,23 @@ impl ClusterUsage<'_> {
         savings
     }
 
+    fn not_redirected(self, prices: &CloudPrices) -> ConsumersNotRedirected {
+        let gib = self.crossing_gib(|counters| counters.fetch_not_redirected);
+        let brokers = self.0.iter().filter(|_| gib > 0.0);
+        let clients: BTreeSet<_> = brokers
+            .flat_map(|broker| &broker.clients_not_redirected)
+            .collect();
+        ConsumersNotRedirected {
+            clients: clients.into_iter().cloned().collect(),
+            cost: gib * prices.zone_price,
+        }
+    }
+
     /// The settings that consumers lack to read in their zone, and the GiB that these would keep there.
     fn local_reads(self) -> (String, f64) {
-        let unknown = self.monthly(|counters| real(counters.fetch.unknown));
+        let unknown = self.monthly(|counters| {
+            real(counters.fetch.unknown) - real(counters.fetch_not_redirected.unknown)
+        });
         let unknown_gib = unknown * self.crossing_share() / GIB;
         let inference = if self.0.iter().all(|broker| broker.resolves_client_racks) {
             "raudal.client.rack.ranges=ZONE:RANGE"
@@ -363,7 +391,9 @@ impl ClusterUsage<'_> {
         if unknown > 0.0 {
             setting = format!("{setting} {inference}");
         }
-        (setting, self.crossing_gib(|counters| counters.fetch))
+        let gib = self.crossing_gib(|counters| counters.fetch)
+            - self.crossing_gib(|counters| counters.fetch_not_redirected);
+        (setting, gib)
     }
 
     /// Assumes two followers, which read one copy. A broker whose traffic does not pay for its objects keeps sending directly.
@@ -455,6 +485,26 @@ mod tests {
                 .setting
                 .ends_with("Selector raudal.client.rack.dns.enable=true")
         );
+    }
+
+    #[test]
+    fn consumers_that_are_not_redirected_are_named_and_promise_no_saving() {
+        for has_rack_selector in [false, true] {
+            let mut broker = BrokerUsage {
+                has_rack_selector,
+                clients_not_redirected: vec!["kafkajs".to_owned()],
+                ..broker()
+            };
+            broker.counters.fetch_not_redirected.unknown = broker.counters.fetch.unknown / 3;
+            let estimate = estimate(broker, CloudPrices::LIST);
+            assert_eq!(estimate.not_redirected.clients, ["kafkajs"]);
+            assert_eq!(format!("{:.0}", estimate.not_redirected.cost), "1632");
+            let savings = savings(&estimate);
+            assert!(
+                savings.contains(&"LocalReads 3263".to_owned()),
+                "{savings:?}"
+            );
+        }
     }
 
     #[test]

@@ -186,6 +186,12 @@ impl RaudalVersion {
         (broker.features.get(RAUDAL_VERSION)).is_some_and(|levels| levels.max >= 15)
     }
 
+    /// Whether that broker's software redirects no consumer to a follower that is drained or demoted.
+    #[must_use]
+    pub fn spares_drained_followers(broker: &crate::BrokerRegistration) -> bool {
+        (broker.features.get(RAUDAL_VERSION)).is_some_and(|levels| levels.max >= 15)
+    }
+
     /// Whether replay keeps a replica eligible while its broker runs without the replica's log directory.
     pub(crate) const fn awaits_missing_disks(self) -> bool {
         self.0 >= 13

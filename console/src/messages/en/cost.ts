@@ -7,6 +7,8 @@ export default {
   noRacks: 'Traffic between zones is not included, because no broker has a broker.rack.',
   unknownZones: (percent: string) =>
     `${percent} % of the traffic has an unknown zone, and is assumed to be spread evenly.`,
+  notRedirected: (cost: string) =>
+    `Some consumers read from leaders in other zones for ${cost} a month, because their library is not known to return to the leader when a follower fails.`,
   item: 'Item',
   quantity: 'Quantity',
   cost: 'Cost',

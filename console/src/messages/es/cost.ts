@@ -9,6 +9,8 @@ const es: typeof en = {
   noRacks: 'No se incluye el tráfico entre zonas, porque ningún broker tiene broker.rack.',
   unknownZones: percent =>
     `El ${percent} % del tráfico tiene una zona desconocida y se supone repartido por igual.`,
+  notRedirected: cost =>
+    `Algunos consumidores leen de líderes de otras zonas por ${cost} al mes, porque no consta que su biblioteca vuelva al líder cuando falla una réplica seguidora.`,
   item: 'Concepto',
   quantity: 'Cantidad',
   cost: 'Coste',

@@ -109,6 +109,11 @@ function Estimate({ of }: { of: CostEstimate }) {
       {of.zoneCount > 1 && of.unknownZonePercent >= 1 && (
         <Note tone="info" title={t.unknownZones(integer(of.unknownZonePercent, language))} />
       )}
+      {of.notRedirected.clients.length > 0 && (
+        <Note tone="info" title={t.notRedirected(amount(of.notRedirected.cost))}>
+          {of.notRedirected.clients.join(', ')}
+        </Note>
+      )}
       <Table label={t.title} rows={of.items} columns={items} rowKey={item => item.kind} />
       <section className="section">
         <h2>{t.savings}</h2>

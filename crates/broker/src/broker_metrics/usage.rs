@@ -67,6 +67,7 @@ fn read_counters(state: &BrokerState) -> UsageCounters {
     UsageCounters {
         produce: traffic.produce.bytes(),
         fetch: traffic.fetch.bytes(),
+        fetch_not_redirected: traffic.fetch_not_redirected.bytes(),
         replication: traffic.replication.bytes(),
         bucket_writes: requests.put.requests + requests.list.requests,
         bucket_reads: requests.get.requests,

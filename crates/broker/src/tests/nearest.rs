@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use protocol::messages::api_versions::ApiVersionsRequest;
 use replication::{LeaderOffsets, SessionId};
 use tokio::time::timeout;
 use types::LeaderEpoch;
 
 use super::*;
+use crate::api::testing::config;
 use crate::partition::{AckRoute, Partition};
 
 const BY_RACK: (&str, &str) = (
@@ -15,6 +17,10 @@ const BY_RACK: (&str, &str) = (
 );
 
 fn register_in(id: i32, rack: &str, fenced: bool) -> MetadataRecord {
+    registration(id, rack, fenced).into()
+}
+
+fn registration(id: i32, rack: &str, fenced: bool) -> v1::RegisterBroker {
     let listener = v1::Listener {
         name: "PLAINTEXT".to_owned(),
         host: format!("host{id}"),
@@ -29,7 +35,6 @@ fn register_in(id: i32, rack: &str, fenced: bool) -> MetadataRecord {
         fenced,
         ..v1::RegisterBroker::default()
     }
-    .into()
 }
 
 /// Node 1 leads and stands in rack a; nodes 2 and 3 stand in rack b. Two records are on all of them.
@@ -125,7 +130,21 @@ async fn followed_here() -> TestBroker {
 }
 
 async fn followed_with(properties: &[(&str, &str)]) -> TestBroker {
+    followed_at_level(properties, 15).await
+}
+
+/// The leader's software serves `raudal.version` up to `max_level`.
+async fn followed_at_level(properties: &[(&str, &str)], max_level: i32) -> TestBroker {
     let broker = TestBroker::start_with(properties).await;
+    let leader = v1::RegisterBroker {
+        features: vec![v1::SupportedFeature {
+            name: "raudal.version".to_owned(),
+            min_level: 0,
+            max_level,
+        }],
+        ..registration(2, "a", false)
+    };
+    broker.apply(vec![leader.into()]).await;
     let id = topic_id("t");
     let records = vec![topic("t", id), partition(id, 0, &[2, 1, 3], &[2, 1, 3], 2)];
     broker.apply(records).await;
@@ -254,37 +273,37 @@ async fn fetch_without_rack(client: &Client, offset: i64) -> PartitionData {
     client.call(&request, 17).await.responses[0].partitions[0].clone()
 }
 
-/// A connection in its first second is not redirected.
-async fn outlast_youth() {
-    tokio::time::sleep(Duration::from_millis(1050)).await;
+async fn set_ranges(broker: &TestBroker) {
+    let (key, value) = LOOPBACK_IN_B;
+    let ranges = config(v1::ResourceType::Broker, "", key, value);
+    broker.apply(vec![ranges]).await;
 }
 
-async fn set_ranges(broker: &TestBroker) {
-    let config = v1::Config {
-        resource_type: v1::ResourceType::Broker.into(),
-        resource_name: String::new(),
-        key: LOOPBACK_IN_B.0.to_owned(),
-        value: Some(LOOPBACK_IN_B.1.to_owned()),
+const JAVA: (&str, &str) = ("apache-kafka-java", "4.4.0");
+
+async fn client_of(broker: &TestBroker, (name, version): (&str, &str)) -> Client {
+    let client = broker.client().await;
+    let request = ApiVersionsRequest {
+        client_software_name: name.into(),
+        client_software_version: version.into(),
+        ..ApiVersionsRequest::default()
     };
-    broker.apply(vec![config.into()]).await;
+    assert_code(client.call(&request, 3).await.error_code, ErrorCode::None);
+    client
 }
 
 #[tokio::test]
-async fn an_inferred_rack_redirects_a_consumer_until_it_turns_out_to_ignore_that() {
+async fn an_inferred_rack_redirects_a_consumer_until_it_returns_without_progress() {
     let broker = led_here(&[BY_RACK, ("broker.rack", "a")], &[1, 2]).await;
     ack(&broker, 2, 2);
-    let client = broker.client().await;
+    let client = client_of(&broker, JAVA).await;
     let mut replicas = vec![fetch_without_rack(&client, 0).await.preferred_read_replica];
     set_ranges(&broker).await;
-    outlast_youth().await;
-    for offset in [2, 0, 0, 0] {
-        replicas.push(
-            fetch_without_rack(&client, offset)
-                .await
-                .preferred_read_replica,
-        );
+    for offset in [2, 0, 0] {
+        let answer = fetch_without_rack(&client, offset).await;
+        replicas.push(answer.preferred_read_replica);
     }
-    assert_eq!(replicas, [-1, -1, 2, 2, -1]);
+    assert_eq!(replicas, [-1, -1, 2, -1]);
     let bytes = broker.state.core.zones.traffic.fetch.bytes();
     assert!(
         bytes.same == 0 && bytes.other > 0 && bytes.other == bytes.unknown,
@@ -295,13 +314,144 @@ async fn an_inferred_rack_redirects_a_consumer_until_it_turns_out_to_ignore_that
     assert_eq!(sent_to(&broker, 17, "a", 0).await, (-1, true));
     let mut request = client.fetch_request("t", 0, 0);
     request.max_wait_ms = 0;
-    let other = broker.client().await;
-    outlast_youth().await;
-    let response = other.call(&request, 17).await;
+    let response = client_of(&broker, JAVA).await.call(&request, 17).await;
     assert_eq!(
         response.responses[0].partitions[0].preferred_read_replica,
         -1
     );
+}
+
+#[tokio::test]
+async fn a_rack_is_inferred_only_for_libraries_that_return_to_the_leader() {
+    let broker = led_here(&[BY_RACK, ("broker.rack", "a")], &[1, 2]).await;
+    ack(&broker, 2, 2);
+    set_ranges(&broker).await;
+    for (software, expected) in [
+        (("apache-kafka-java", "3.3.1"), -1),
+        (("apache-kafka-java", "3.3.2"), 2),
+        (("librdkafka", "2.6.0"), -1),
+        (("librdkafka", "2.10.0"), 2),
+        (("kgo", "v1.22.3"), -1),
+        (("kgo", "v1.22.4"), 2),
+        (("raudal-client", "0.5.0"), 2),
+        (("sarama", "v1.62.0"), -1),
+    ] {
+        let answer = fetch_without_rack(&client_of(&broker, software).await, 0).await;
+        assert_eq!(answer.preferred_read_replica, expected, "{software:?}");
+    }
+    let unnamed = fetch_without_rack(&broker.client().await, 0).await;
+    assert_eq!(unnamed.preferred_read_replica, -1);
+
+    let zones = &broker.state.core.zones;
+    assert_eq!(
+        zones.not_redirected.seen_since(Duration::ZERO),
+        [
+            "apache-kafka-java 3.3.1",
+            "kgo v1.22.3",
+            "librdkafka 2.6.0",
+            "sarama v1.62.0",
+            "test"
+        ]
+    );
+    let bytes = zones.traffic.fetch_not_redirected.bytes();
+    assert!(
+        bytes.other > 0 && bytes == zones.traffic.fetch.bytes(),
+        "{bytes:?}"
+    );
+}
+
+/// The reasons for which consumers avoid a follower that may still be in sync.
+#[derive(Clone, Copy, Debug)]
+enum Withdrawal {
+    Drain,
+    Maintenance,
+    Demotion,
+    Shutdown,
+}
+
+impl Withdrawal {
+    const ALL: [Self; 4] = [
+        Self::Drain,
+        Self::Maintenance,
+        Self::Demotion,
+        Self::Shutdown,
+    ];
+
+    async fn apply_to(self, broker: &TestBroker, id: i32) {
+        let set = |key, value| config(v1::ResourceType::Broker, &id.to_string(), key, value);
+        let epoch = (broker.state.core.image().broker(NodeId(id))).map(|known| known.epoch);
+        let mut change = v1::BrokerChange {
+            broker_id: id,
+            broker_epoch: epoch.expect("registered").0,
+            ..v1::BrokerChange::default()
+        };
+        let records = match self {
+            Self::Drain => vec![set(metadata::BROKER_DRAIN, "true")],
+            Self::Maintenance => {
+                let name = "raudal.version".to_owned();
+                let level = v1::FeatureLevel { name, level: 14 };
+                vec![
+                    level.into(),
+                    set(metadata::BROKER_MAINTENANCE, "9000000000000"),
+                ]
+            }
+            Self::Demotion => {
+                change.demotion = Some(v1::Demotion::SlowDisk.into());
+                vec![change.into()]
+            }
+            Self::Shutdown => {
+                change.in_controlled_shutdown = Some(true);
+                vec![change.into()]
+            }
+        };
+        broker.apply(records).await;
+    }
+}
+
+#[tokio::test]
+async fn no_consumer_is_sent_to_a_follower_that_is_drained_demoted_or_shutting_down() {
+    for withdrawal in Withdrawal::ALL {
+        let broker = led_here(&[BY_RACK], &[1, 2, 3]).await;
+        ack(&broker, 2, 2);
+        ack(&broker, 3, 2);
+        withdrawal.apply_to(&broker, 3).await;
+        assert_eq!(
+            sent_to(&broker, 17, "b", 0).await,
+            (2, false),
+            "{withdrawal:?}"
+        );
+        withdrawal.apply_to(&broker, 2).await;
+        assert_eq!(
+            sent_to(&broker, 17, "b", 0).await,
+            (-1, true),
+            "{withdrawal:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn such_a_follower_sends_its_consumers_to_the_leader_although_it_has_records() {
+    for withdrawal in Withdrawal::ALL {
+        let broker = followed_with(&[BY_RACK]).await;
+        assert_eq!(sent_to(&broker, 17, "b", 0).await, (-1, true));
+        withdrawal.apply_to(&broker, 1).await;
+        assert_eq!(
+            sent_to(&broker, 17, "b", 0).await,
+            (2, false),
+            "{withdrawal:?}"
+        );
+        let inferred = fetch_without_rack(&client_of(&broker, JAVA).await, 0).await;
+        assert_eq!(inferred.preferred_read_replica, 2, "{withdrawal:?}");
+        let unnamed = fetch_without_rack(&broker.client().await, 0).await;
+        assert_code(unnamed.error_code, ErrorCode::NotLeaderOrFollower);
+    }
+}
+
+#[tokio::test]
+async fn a_drained_follower_keeps_the_consumers_that_an_older_leader_would_send_back() {
+    let broker = followed_at_level(&[BY_RACK], 14).await;
+    Withdrawal::Drain.apply_to(&broker, 1).await;
+    assert_eq!(sent_to(&broker, 17, "b", 0).await, (-1, true));
 }
 
 #[tokio::test]
@@ -339,6 +489,12 @@ async fn a_lagging_follower_serves_what_it_has_and_then_sends_the_consumer_to_th
         assert_code(
             fetch_without_rack(&client, 2).await.error_code,
             ErrorCode::NotLeaderOrFollower,
+        );
+        // franz-go would stay after an error.
+        let client = client_of(&broker, ("kgo", "v1.22.4")).await;
+        assert_eq!(
+            fetch_without_rack(&client, 2).await.preferred_read_replica,
+            2
         );
     }
 }

@@ -1,14 +1,19 @@
 //! The zones of clients, and the traffic between zones. A zone is a `broker.rack`.
 
 mod client_racks;
+mod recent_clients;
 mod redirects;
 mod traffic;
 
 use std::net::IpAddr;
 use std::sync::Arc;
 
+use net::server::ConnectionContext;
+use types::Clock;
+
 use crate::metadata_cache::MetadataCache;
 use client_racks::ClientRackCache;
+use recent_clients::RecentClientNames;
 use redirects::InferredRedirects;
 use traffic::ZoneTraffic;
 
@@ -20,6 +25,8 @@ pub(crate) struct ZoneState {
     own_rack: Option<String>,
     pub(crate) client_racks: ClientRackCache,
     pub(crate) redirects: InferredRedirects,
+    /// The consumers that read across zones, or may do so, because their library is not redirected.
+    pub(crate) not_redirected: RecentClientNames,
     pub(crate) traffic: ZoneTraffic,
 }
 
@@ -36,7 +43,22 @@ impl ZoneState {
             own_rack,
             client_racks: ClientRackCache::new(resolve),
             redirects: InferredRedirects::default(),
+            not_redirected: RecentClientNames::default(),
             traffic: ZoneTraffic::default(),
+        }
+    }
+
+    /// A consumer without a rack fetches with a library that is not redirected to an inferred one.
+    pub(crate) fn on_fetch_not_redirected(
+        &self,
+        connection: &ConnectionContext,
+        zone: ZoneRelation,
+        clock: &dyn Clock,
+    ) {
+        if self.own_rack.is_some() && zone != ZoneRelation::Same {
+            let name = (connection.entry.as_ref()).and_then(|entry| entry.client_name());
+            let name = name.unwrap_or_else(|| connection.peer.ip().to_string());
+            self.not_redirected.add(name, clock.monotonic());
         }
     }
 

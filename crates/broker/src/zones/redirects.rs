@@ -1,7 +1,7 @@
-//! Detects consumers that do not follow a preferred read replica.
+//! Detects consumers that cannot read from the follower in their inferred rack.
 //!
-//! A consumer without `client.rack` has not asked to read from followers. Its library may ignore the preferred replica,
-//! or it may be unable to reach that broker. It would then never get a record, so the leader serves it.
+//! A follower can be in sync, and yet unreachable for a consumer. The consumer then returns to the leader, and would never get
+//! a record if it were redirected each time.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -10,9 +10,7 @@ use parking_lot::Mutex;
 use replication::PartitionKey;
 use types::Offset;
 
-/// A rebalance can bring a consumer back once without progress.
-const ATTEMPTS_MAX: u8 = 2;
-/// Longer than the five minutes for which a client may keep trying a preferred replica.
+/// After one to two times this, a consumer that has failed is redirected again.
 const MEMORY_TIME: Duration = Duration::from_mins(10);
 /// Beyond this, the leader serves further consumers itself.
 const ENTRIES_MAX: usize = 200_000;
@@ -30,11 +28,10 @@ struct RedirectTable {
     expire_at: Duration,
 }
 
-#[derive(Debug, Default)]
+#[derive(Debug)]
 struct Redirect {
     offset: Offset,
-    attempts: u8,
-    is_ignored: bool,
+    has_failed: bool,
     is_fresh: bool,
 }
 
@@ -45,20 +42,18 @@ impl InferredRedirects {
         let Some(last) = entries.get_mut(&key) else {
             return entries.len() < ENTRIES_MAX;
         };
-        last.is_ignored |= last.offset == offset && last.attempts >= ATTEMPTS_MAX;
-        !last.is_ignored
+        last.has_failed |= last.offset == offset;
+        !last.has_failed
     }
 
     /// A response names a follower.
     pub(crate) fn on_redirected(&self, key: RedirectKey, offset: Offset) {
-        let mut table = self.0.lock();
-        let last = table.entries.entry(key).or_default();
-        let earlier = if last.offset == offset {
-            last.attempts
-        } else {
-            0
+        let redirect = Redirect {
+            offset,
+            has_failed: false,
+            is_fresh: true,
         };
-        (last.offset, last.attempts, last.is_fresh) = (offset, earlier.saturating_add(1), true);
+        self.0.lock().entries.insert(key, redirect);
     }
 
     /// `now` is monotonic.
@@ -88,10 +83,10 @@ mod tests {
             }
             is_redirected
         };
-        assert!([0, 0, 5, 9, 9, 12].iter().all(|&offset| fetch(1, offset)));
+        assert!([0, 5, 9].iter().all(|&offset| fetch(1, offset)));
         assert_eq!(
             [0, 0, 0, 7].map(|offset| fetch(2, offset)),
-            [true, true, false, false]
+            [true, false, false, false]
         );
         redirects.expire(MEMORY_TIME);
         assert!(!fetch(2, 8));

@@ -18,6 +18,8 @@ pub(crate) enum ZoneRelation {
 pub(crate) struct ZoneTraffic {
     pub(crate) produce: ZoneCounters,
     pub(crate) fetch: ZoneCounters,
+    /// The part of `fetch` that no inferred rack would change.
+    pub(crate) fetch_not_redirected: ZoneCounters,
     /// Excludes what followers read from the bucket.
     pub(crate) replication: ZoneCounters,
 }

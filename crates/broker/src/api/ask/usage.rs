@@ -36,6 +36,7 @@ fn measure(state: &BrokerState, window: Duration) -> BrokerUsage {
         .filter_map(|broker| broker.rack.as_ref())
         .collect();
     let (window, counters) = state.metrics.usage.recent(state, window);
+    let window_start = state.core.clock.monotonic().saturating_sub(window);
     let mut usage = BrokerUsage {
         zone_count: racks.len() as u64,
         window_ms: u64::try_from(window.as_millis()).unwrap_or(u64::MAX),
@@ -43,6 +44,7 @@ fn measure(state: &BrokerState, window: Duration) -> BrokerUsage {
         disk_bytes: capacity_bytes(&directory_models(&state.core)),
         has_rack_selector: has_rack_selector(&state.core.config),
         resolves_client_racks: state.core.zones.client_racks.uses_dns(),
+        clients_not_redirected: state.core.zones.not_redirected.seen_since(window_start),
         ..BrokerUsage::default()
     };
     let now_ms = state.core.cluster_clock.now_ms();

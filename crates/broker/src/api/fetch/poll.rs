@@ -226,7 +226,11 @@ impl DelayedFetch {
             .traffic
             .fetch
             .add(self.params.zone, round.record_bytes);
-        if let Some(connection) = self.params.inferred_for {
+        if self.params.is_never_redirected {
+            (zones.traffic.fetch_not_redirected).add(self.params.zone, round.record_bytes);
+        }
+        let selector = self.params.selector.as_ref();
+        if let Some(connection) = selector.and_then(|selector| selector.inferred_for) {
             for &(partition, offset) in &round.redirected {
                 zones
                     .redirects

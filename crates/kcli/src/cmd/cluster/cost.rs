@@ -139,6 +139,15 @@ fn page(estimate: &CostEstimate) -> ReportPage {
             text.into(),
         ));
     }
+    let consumers = &estimate.not_redirected;
+    if !consumers.clients.is_empty() {
+        let text = format!(
+            "{:.2} for consumers whose library is not known to return to the leader: {}",
+            consumers.cost,
+            consumers.clients.join(", ")
+        );
+        facts.push(("not redirected", text.into()));
+    }
     ReportPage::default().table(table).facts(facts)
 }
 
