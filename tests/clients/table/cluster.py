@@ -22,6 +22,7 @@ SETTINGS = {
     "listener.security.protocol.map": ",".join(f"{name}:PLAINTEXT" for name in LISTENERS),
     "inter.broker.listener.name": "PEERS",
     "replica.selector.class": "org.apache.kafka.common.replica.RackAwareReplicaSelector",
+    "auto.create.topics.enable": "false",
     "auto.leader.rebalance.enable": "false",
     "offsets.topic.num.partitions": 1,
     "transaction.state.log.num.partitions": 1,
@@ -51,7 +52,7 @@ def kafka_settings(bucket: Path) -> dict[str, object]:
 class Cluster:
     def __init__(self, programs: Path, is_kafka: bool, work: Path) -> None:
         self.programs, self.is_kafka, self.work = programs, is_kafka, work
-        # It stops the brokers, and whatever the logs need beside them.
+        # It stops what the logs need beside the brokers.
         self.cleanup = contextlib.ExitStack()
         (bucket := work / "bucket").mkdir()
         if is_kafka:

@@ -56,6 +56,7 @@ def read_logs(cluster: Cluster, logs: Sequence[Log], clients: Sequence[Client]) 
             if cell.consumer.deliveries[cell.row].rejoins:
                 cell.problem = cell.problem or "restarts after an error"
             cell.conclude(since)
+    cluster.cleanup.close()
     return cells
 
 

@@ -21,6 +21,7 @@ class Standby:
             "B.bootstrap.servers": cluster.peers,
             "preserve.offsets": "true",
             "A->B.enabled": "true",
+            "replication.factor": 3,
             "refresh.topics.interval.seconds": 1,
         }))
         command = [cluster.programs / "kcli", "mirror", "run", self.file]

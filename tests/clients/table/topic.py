@@ -83,6 +83,8 @@ class Topic:
 
     def end(self) -> int:
         def latest() -> ListOffsetsResultInfo:
+            # librdkafka would otherwise remember that a new topic is unknown.
+            self.cluster.admin.list_topics(self.name, 5)
             request = {TopicPartition(self.name, 0): OffsetSpec.latest()}
             [response] = self.cluster.admin.list_offsets(request, request_timeout=5).values()
             return response.result()
