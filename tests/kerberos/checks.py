@@ -153,6 +153,8 @@ def java_files():
         return ana | {"bootstrap.servers": f"{host}:{CLIENTS}"}
 
     cluster, ana, named = one_broker(), keytab("ana"), f'principal="ana@{HOME}"'
+    # The cache may have a ticket for a key that another section has removed.
+    realms.kinit("ana", "ana.cache")
     check("a broker whose name in reverse DNS differs", both, aliased_broker(), ana, "krb5.conf")
     realms.config("other", 88, realm=PARTNER, more=f"rdns = false\ndefault_keytab_name = FILE:{os.getcwd()}/ana.keytab")
     check("a broker whose name is an alias, with rdns = false", both, aliased_broker(), ana, "other.conf")
