@@ -161,11 +161,14 @@ impl SimCluster {
     }
 
     pub(crate) fn bootstrap(&self) -> Vec<Address> {
-        let address = |&id| Address {
-            host: self.node(id).host.address().to_string(),
+        self.broker_ids.iter().map(|&id| self.address(id)).collect()
+    }
+
+    pub(crate) fn address(&self, broker: i32) -> Address {
+        Address {
+            host: self.node(broker).host.address().to_string(),
             port: BROKER_PORT,
-        };
-        self.broker_ids.iter().map(address).collect()
+        }
     }
 
     /// A client with connections of its own.

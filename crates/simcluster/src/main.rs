@@ -4,6 +4,7 @@
 
 mod bucket;
 mod cluster;
+mod consumer_fetches;
 mod copies;
 mod disk;
 mod librdkafka;

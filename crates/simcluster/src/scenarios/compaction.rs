@@ -9,8 +9,10 @@ use client::{Producer, ProducerConfig};
 use protocol::records::{BatchHeader, split_batches};
 use simos::LinkFault;
 use tokio::time::sleep;
+use types::TopicPartition;
 
 use crate::cluster::{SimCluster, heal_links};
+use crate::consumer_fetches::{FETCH_VERSION, KAFKA_GO_VERSION, batches_of, check_log};
 use crate::disk::{DiskLatency, SimulatedDisk};
 use crate::topic::{TrackedTopic, set_configs};
 use crate::violation::{check, within};
@@ -27,6 +29,7 @@ scenarios![
     markers_expire_on_all_replicas,
     an_unreachable_replica_does_not_delay_each_log,
     a_timestamp_in_the_future_does_not_stop_compaction,
+    consumers_get_no_empty_batches_after_leader_changes,
 ];
 
 const CONTROLLER: u8 = 4;
@@ -35,6 +38,23 @@ const CONFIGS: &str = "cleanup.policy=compact segment.ms=500 min.cleanable.dirty
                        delete.retention.ms=1000 min.insync.replicas=1";
 const SHORT_PRODUCER_EXPIRY: &str =
     "producer.id.expiration.ms=2000 producer.id.expiration.check.interval.ms=500";
+
+async fn consumers_get_no_empty_batches_after_leader_changes() -> Result<()> {
+    let (cluster, table) = start().await?;
+    for leader in [2, 3, 1] {
+        table.topic.transfer_leadership(leader).await?;
+        table.put(table.topic.record_with_key("key")).await?;
+    }
+    table.compact().await?;
+    let stored = table.topic.fetch_from(1).await?;
+    let empty = batches_of(&stored).filter(|batch| batch.header.is_empty());
+    ensure!(empty.count() >= 2, "the log has too few empty batches");
+    let (admin, partition) = (&table.topic.admin, TopicPartition::new("table", 0));
+    for version in [FETCH_VERSION, KAFKA_GO_VERSION] {
+        check_log(&cluster, admin, 1, &partition, version).await?;
+    }
+    Ok(())
+}
 
 async fn an_offline_replica_misses_no_tombstone() -> Result<()> {
     let (cluster, table) = start().await?;

@@ -114,7 +114,8 @@ impl SearchRun<'_> {
             .workloads
             .iter()
             .map(|(name, workload)| step(name, "verify", workload.verify(self.cluster)));
-        try_join_all(verifying).await.map(drop)
+        try_join_all(verifying).await?;
+        Box::pin(crate::consumer_fetches::check_logs(self.cluster)).await
     }
 
     async fn inject_faults(&self) {

@@ -9,9 +9,8 @@ use client::producer::Record;
 use client::{
     Admin, IsolationLevel, OffsetSpec, ProducerConfig, TransactionConfig, TransactionalProducer,
 };
-use protocol::messages::fetch::{FetchPartition, FetchRequest, FetchTopic, PartitionData};
 use protocol::messages::produce::{PartitionProduceData, ProduceRequest, TopicProduceData};
-use protocol::records::{BatchBuilder, Compression, split_batches};
+use protocol::records::{BatchBuilder, Compression};
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use tokio::time::{sleep, timeout};
@@ -20,11 +19,11 @@ use types::{Clock as _, Offset, SystemClock, TopicPartition};
 
 use super::ledger::PartitionLedger;
 use super::segments::{RecordContent, numbered_value, records_of};
+use crate::cluster::SimCluster;
+use crate::consumer_fetches::{FETCH_VERSION, ForeignConsumer, batches_of, is_closing_marker};
 use crate::raw_requests::{PRODUCE_VERSION, request_once};
 use crate::violation::check;
 
-/// The last version of `Fetch` that names its topics.
-const FETCH_VERSION: i16 = 12;
 const REQUEST_TIMEOUT: Duration = Duration::from_millis(1500);
 const MARKER_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
@@ -48,6 +47,7 @@ pub(super) fn draw_key(random: &mut StdRng) -> String {
 
 /// The requests for one partition.
 pub(super) struct PartitionClient<'a> {
+    pub(super) cluster: &'a SimCluster,
     pub(super) admin: &'a Admin,
     pub(super) ledger: &'a mut PartitionLedger,
 }
@@ -210,14 +210,13 @@ impl PartitionClient<'_> {
         mut position: Offset,
         isolation: IsolationLevel,
     ) -> Result<Offset> {
-        let (topic, response) = (
-            self.ledger.plan.name,
-            self.fetch(broker, position, isolation).await?,
-        );
-        let mut pending_aborts = response.aborted_transactions.unwrap_or_default();
+        let (topic, partition) = (self.ledger.plan.name, self.ledger.partition());
+        let consumer =
+            ForeignConsumer::connect(self.cluster, broker, FETCH_VERSION, isolation).await?;
+        let mut response = consumer.fetch(&partition, position, 1 << 20).await?;
+        let mut pending_aborts = response.aborted_transactions.take().unwrap_or_default();
         let mut aborting = BTreeSet::new();
-        let bytes = response.records.map(|records| records.to_bytes());
-        for batch in split_batches(bytes.unwrap_or_default()).map_while(Result::ok) {
+        for batch in batches_of(&response) {
             let header = batch.header;
             check!(
                 "R10",
@@ -236,7 +235,7 @@ impl PartitionClient<'_> {
                 {
                     aborting.remove(&producer_id);
                 }
-                if record.offset >= position {
+                if record.offset >= position && !is_closing_marker(&header) {
                     self.ledger.on_skip(broker, position..record.offset);
                     self.ledger.on_read(broker, record, is_visible);
                     position = record.offset + 1;
@@ -246,40 +245,5 @@ impl PartitionClient<'_> {
             position = position.max(header.next_offset());
         }
         Ok(position)
-    }
-
-    async fn fetch(
-        &self,
-        broker: i32,
-        offset: Offset,
-        isolation: IsolationLevel,
-    ) -> Result<PartitionData> {
-        let request = FetchRequest {
-            isolation_level: (isolation == IsolationLevel::ReadCommitted).into(),
-            topics: vec![FetchTopic {
-                topic: self.ledger.plan.name.into(),
-                partitions: vec![FetchPartition {
-                    fetch_offset: offset,
-                    partition_max_bytes: 1 << 20,
-                    ..FetchPartition::default()
-                }],
-                ..FetchTopic::default()
-            }],
-            ..FetchRequest::default()
-        };
-        let topics = request_once(self.admin, broker, &request, FETCH_VERSION)
-            .await?
-            .responses;
-        let partition = topics
-            .into_iter()
-            .find_map(|mut topic| topic.partitions.pop());
-        let partition = partition.context("the response is empty")?;
-        ensure!(
-            partition.error_code == 0,
-            "error code {} from broker {broker} at offset {offset} of {}",
-            partition.error_code,
-            self.ledger.plan.name
-        );
-        Ok(partition)
     }
 }

@@ -63,6 +63,7 @@ impl DamageSearch<'_> {
 
     pub(super) fn client(&mut self, index: usize) -> PartitionClient<'_> {
         PartitionClient {
+            cluster: self.cluster,
             admin: &self.admin,
             ledger: &mut self.ledgers[index],
         }

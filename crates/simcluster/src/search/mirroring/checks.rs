@@ -36,6 +36,14 @@ impl MirrorSearch<'_> {
         }
     }
 
+    /// Checks what the consumers of other client libraries get from one side.
+    pub(super) async fn check_fetches(&self, side: usize) {
+        within("recovery", RECOVERY_SECONDS_MAX, async || {
+            crate::consumer_fetches::check_logs(&self.testbed.clusters[side].cluster).await
+        })
+        .await;
+    }
+
     /// Waits until the partition can be read, and checks it.
     pub(super) async fn checked_log(
         &self,

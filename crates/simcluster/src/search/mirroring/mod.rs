@@ -78,9 +78,11 @@ impl MirrorSearch<'_> {
             for topic in &self.plan.topics {
                 self.enable_tiering(self.standby(), topic).await;
             }
+            self.check_fetches(self.standby()).await;
             Box::pin(self.cause_incident()).await?;
             Box::pin(self.mirror_under_faults(4)).await;
             let is_forced = Box::pin(self.promote()).await;
+            self.check_fetches(self.active.get()).await;
             if is_failback || !self.plan.has_failback {
                 break;
             }
