@@ -3,6 +3,7 @@
 Each event is a generator. It yields once when the consumers may start, and then whenever they must catch up.
 """
 
+import contextlib
 import dataclasses
 import signal
 import time
@@ -11,35 +12,52 @@ from collections.abc import Callable, Iterator
 from .cluster import Cluster
 from .relay import Relay
 
-# The time that an operator takes between two commands.
-OPERATOR_S = 3
+# Google Cloud announces a live migration a minute ahead. franz-go needs 5 s to refresh its metadata a second time.
+NOTICE_S = 7
+# Longer than a broker's session.
+MIGRATION_S = 4
 
 
 @dataclasses.dataclass
 class Event:
     name: str
     title: str
-    play: Callable[[Cluster], Iterator[None]]
+    play: Callable[[Cluster, "Event"], Iterator[None]]
     # The replicas of each topic that the consumers read.
     assignments: list[list[int]]
-    has_control: bool = True
+
+    def topics(self) -> dict[str, list[int]]:
+        return {f"{self.name}-{number}": replicas for number, replicas in enumerate(self.assignments)}
 
 
-def killed_leader(cluster: Cluster) -> Iterator[None]:
+def killed_leader(cluster: Cluster, event: Event) -> Iterator[None]:
     yield
     cluster.brokers[1].kill()
     yield
     cluster.start(1)
 
 
-def stopped_follower(cluster: Cluster) -> Iterator[None]:
+def stopped_follower(cluster: Cluster, event: Event) -> Iterator[None]:
     yield
     cluster.brokers[3].stop()
     yield
     cluster.start(3)
 
 
-def drain(cluster: Cluster) -> Iterator[None]:
+@contextlib.contextmanager
+def out_of_service(cluster: Cluster, event: Event, *command: str) -> Iterator[None]:
+    """Kafka has no such commands, so there the replicas of broker 3 are reassigned."""
+    if cluster.is_kafka:
+        for topic in event.topics():
+            cluster.kcli("partition", "move", f"{topic}/0", "1,2", "-y")
+        yield
+    else:
+        cluster.kcli("broker", *command, 3)
+        yield
+        cluster.kcli("broker", "resume", 3)
+
+
+def drain(cluster: Cluster, event: Event) -> Iterator[None]:
     """The manual's remedy for a broker that reaches its peers, but not its clients."""
     broker = cluster.brokers[3]
     relay, original = Relay(broker), broker.configuration.read_text()
@@ -47,9 +65,8 @@ def drain(cluster: Cluster) -> Iterator[None]:
     reconfigure(cluster, 3, f"{original}advertised.listeners={advertised}\n")
     yield
     relay.cut()
-    cluster.kcli("broker", "drain", 3)
-    yield
-    cluster.kcli("broker", "resume", 3)
+    with out_of_service(cluster, event, "drain"):
+        yield
     reconfigure(cluster, 3, original)
 
 
@@ -59,20 +76,19 @@ def reconfigure(cluster: Cluster, number: int, text: str) -> None:
     cluster.start(number)
 
 
-def maintenance(cluster: Cluster) -> Iterator[None]:
+def maintenance(cluster: Cluster, event: Event) -> Iterator[None]:
     """The broker is paused, as during the live migration of its VM."""
     yield
-    cluster.kcli("broker", "maintenance", 3, "--for", "10m")
-    time.sleep(OPERATOR_S)
-    cluster.brokers[3].process.send_signal(signal.SIGSTOP)
-    time.sleep(OPERATOR_S)
-    yield
-    cluster.brokers[3].process.send_signal(signal.SIGCONT)
-    cluster.kcli("broker", "resume", 3)
+    with out_of_service(cluster, event, "maintenance", "--for", "10m"):
+        time.sleep(NOTICE_S)
+        cluster.brokers[3].process.send_signal(signal.SIGSTOP)
+        time.sleep(MIGRATION_S)
+        yield
+        cluster.brokers[3].process.send_signal(signal.SIGCONT)
     cluster.restore_leaders()
 
 
-def rolling_restart(cluster: Cluster) -> Iterator[None]:
+def rolling_restart(cluster: Cluster, event: Event) -> Iterator[None]:
     yield
     for number, broker in cluster.brokers.items():
         broker.stop()
@@ -82,7 +98,7 @@ def rolling_restart(cluster: Cluster) -> Iterator[None]:
 EVENTS = [
     Event("killed-leader", "Killed leader", killed_leader, [[1, 2, 3], [1, 2]]),
     Event("stopped-follower", "Stopped follower in the consumer's zone", stopped_follower, [[1, 2, 3]]),
-    Event("drain", "Drain of an unreachable broker", drain, [[1, 2, 3], [3, 1, 2]], has_control=False),
-    Event("maintenance", "Maintenance and pause", maintenance, [[1, 2, 3], [3, 1, 2]], has_control=False),
+    Event("drain", "Drain of an unreachable broker", drain, [[1, 2, 3], [3, 1, 2]]),
+    Event("maintenance", "Maintenance and pause", maintenance, [[1, 2, 3], [3, 1, 2]]),
     Event("rolling-restart", "Rolling restart", rolling_restart, [[1, 2, 3], [3, 1, 2]]),
 ]

@@ -71,9 +71,9 @@ def prepare_events(cluster: Cluster) -> None:
 
 def play_event(cluster: Cluster, event: Event, clients: Sequence[Client], rows: Sequence[str]) -> list[Cell]:
     """Each client has a consumer with default settings, and one with its rack."""
-    steps = event.play(cluster)
+    steps = event.play(cluster, event)
     next(steps)
-    topics = [Topic(cluster, f"{event.name}-{n}").create(replicas) for n, replicas in enumerate(event.assignments)]
+    topics = [Topic(cluster, name).create(replicas) for name, replicas in event.topics().items()]
     racks = {row: rack for row, rack in {event.name: "", event.name + WITH_RACK: ZONE}.items() if row in rows}
     with contextlib.ExitStack() as stack:
         cells = [

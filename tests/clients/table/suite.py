@@ -26,10 +26,7 @@ def main(description: str) -> int:
         # This installs it, so that a download cannot fail in the middle of the run.
         print(f"{client.name}: {client.command[-1]}", flush=True)
     logs = [log for log in LOGS if log.name in options.rows and (log.has_control or not options.kafka)]
-    events = [
-        event for event in EVENTS
-        if {event.name, event.name + WITH_RACK} & set(options.rows) and (event.has_control or not options.kafka)
-    ]
+    events = [event for event in EVENTS if {event.name, event.name + WITH_RACK} & set(options.rows)]
     report, cells = Report("clients-kafka" if options.kafka else "clients"), []
     programs = options.programs.resolve()
     with server.folder(options) as work, Cluster(programs, options.kafka, Path(work)).running() as cluster:
