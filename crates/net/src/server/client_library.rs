@@ -1,7 +1,7 @@
 //! Identifies a client's library by the software name and version of its `ApiVersions` request (KIP-511).
 
-/// Major, minor and patch.
-pub type LibraryVersion = [u32; 3];
+/// Major, minor and patch. Every connection stores one, so it is small.
+pub type LibraryVersion = [u8; 3];
 
 /// The libraries that the broker tells apart. A version that cannot be parsed is 0.0.0.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

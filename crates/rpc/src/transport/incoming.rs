@@ -228,6 +228,19 @@ mod tests {
     use super::*;
 
     #[tokio::test]
+    async fn an_ipv4_client_of_an_ipv6_socket_has_its_ipv4_address() -> io::Result<()> {
+        let Ok(socket) = TcpListener::bind("[::ffff:127.0.0.1]:0").await else {
+            // This machine has no IPv6.
+            return Ok(());
+        };
+        let client = TcpStream::connect(("127.0.0.1", socket.local_addr()?.port())).await?;
+        let mut listener = Listener::new(socket);
+        let (_socket, peer) = std::future::poll_fn(|cx| listener.poll_accept(cx)).await;
+        assert_eq!(peer, client.local_addr()?);
+        Ok(())
+    }
+
+    #[tokio::test]
     async fn a_thousand_silent_callers_delay_no_other() -> io::Result<()> {
         let listener = TcpListener::bind("127.0.0.1:0").await?;
         let address = listener.local_addr()?;
