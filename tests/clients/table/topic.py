@@ -1,11 +1,12 @@
 """A topic with one partition, and the records that a consumer must get from it."""
 
+import contextlib
 import functools
 from collections.abc import Sequence
 from typing import NamedTuple
 
 from confluent_kafka import OFFSET_BEGINNING, Consumer, KafkaError, KafkaException, Message, Producer, TopicPartition
-from confluent_kafka.admin import ListOffsetsResultInfo, NewTopic, OffsetSpec
+from confluent_kafka.admin import NewTopic
 from suitekit.waiting import eventually
 
 from .cluster import WITHIN_S, Cluster
@@ -73,31 +74,26 @@ class Topic:
         """Notes that consumers must not get these offsets."""
         self.records = {offset: record for offset, record in self.records.items() if offset not in offsets}
 
-    @functools.cached_property
-    def reader(self) -> Consumer:
-        reader = Consumer(self.cluster.config | {
+    def reader(self) -> contextlib.AbstractContextManager[Consumer]:
+        """A new one each time, because an idle consumer would keep outdated metadata."""
+        return contextlib.closing(Consumer(self.cluster.config | {
             "group.id": "suite", "enable.auto.commit": False, "enable.partition.eof": True, "fetch.wait.max.ms": 50,
-        })
-        self.cluster.cleanup.callback(reader.close)
-        return reader
+        }))
 
     def end(self) -> int:
-        def latest() -> ListOffsetsResultInfo:
-            # librdkafka would otherwise remember that a new topic is unknown.
-            self.cluster.admin.list_topics(self.name, 5)
-            request = {TopicPartition(self.name, 0): OffsetSpec.latest()}
-            [response] = self.cluster.admin.list_offsets(request, request_timeout=5).values()
-            return response.result()
+        def watermarks() -> tuple[int, int]:
+            with self.reader() as reader:
+                return reader.get_watermark_offsets(TopicPartition(self.name, 0), 5)
 
-        return eventually(f"{self.name} has a leader", latest, WITHIN_S, ignoring=KafkaException).offset
+        return eventually(f"{self.name} has a leader", watermarks, WITHIN_S, ignoring=KafkaException)[1]
 
     def served(self) -> list[int]:
         """The offsets of the records that the leader serves."""
         offsets = []
-        self.reader.assign([TopicPartition(self.name, 0, OFFSET_BEGINNING)])
-        while (message := self.reader.poll(5)) is not None and not message.error():
-            offsets.append(message.offset())
-        self.reader.unassign()
+        with self.reader() as reader:
+            reader.assign([TopicPartition(self.name, 0, OFFSET_BEGINNING)])
+            while (message := reader.poll(5)) is not None and not message.error():
+                offsets.append(message.offset())
         return offsets
 
     def await_records(self) -> None:
