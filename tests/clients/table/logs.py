@@ -116,7 +116,7 @@ def expired_tombstone(topic: Topic) -> None:
     def have_expired() -> bool:
         """Only new records start another compaction."""
         write_segments(topic, 1)
-        return topic.served() == list(topic.records)
+        return topic.served() == topic.records
 
     eventually(f"the tombstones of {topic.name} expire", have_expired, WITHIN_S)
 

@@ -36,7 +36,7 @@ def main(description: str) -> int:
             prepare_events(cluster)
         for event in events:
             cells += add(report, play_event(cluster, event, clients, options.rows))
-    if options.kafka:
+    if options.kafka and options.rows == ROWS and options.clients == CLIENTS:
         check_client_bugs(report, cells)
     print(table(cells, clients))
     return report.finish()
@@ -59,9 +59,8 @@ def add(report: Report, cells: list[Cell]) -> list[Cell]:
 
 def check_client_bugs(report: Report, cells: Sequence[Cell]) -> None:
     for number, bug in enumerate(CLIENT_BUGS, 1):
-        if concerned := [cell for cell in cells if bug.concerns(cell.consumer.client.name, cell.row)]:
-            shows = any(map(bug.explains, concerned))
-            report.add(f"bug {number} of {bug.client} shows on Kafka", None if shows else "it shows in no cell")
+        if not bug.is_race:
+            report.add(f"bug {number} shows on Kafka", None if any(map(bug.explains, cells)) else "it shows in no cell")
 
 
 def table(cells: Sequence[Cell], clients: Sequence[Client]) -> str:

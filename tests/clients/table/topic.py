@@ -87,15 +87,15 @@ class Topic:
 
         return eventually(f"{self.name} has a leader", watermarks, WITHIN_S, ignoring=KafkaException)[1]
 
-    def served(self) -> list[int]:
-        """The offsets of the records that the leader serves."""
-        offsets = []
+    def served(self) -> dict[int, Record]:
+        """The records that the leader serves."""
+        records = {}
         with self.reader() as reader:
             reader.assign([TopicPartition(self.name, 0, OFFSET_BEGINNING)])
             while (message := reader.poll(5)) is not None and not message.error():
-                offsets.append(message.offset())
-        return offsets
+                records[message.offset()] = Record(message.key().decode(), message.value() and message.value().decode())
+        return records
 
     def await_records(self) -> None:
-        offsets = list(self.records)
-        eventually(f"{self.name} has {offsets}", lambda: self.served() == offsets, WITHIN_S, 0.3, details=self.served)
+        what = f"{self.name} has {self.records}"
+        eventually(what, lambda: self.served() == self.records, WITHIN_S, 0.3, details=self.served)
