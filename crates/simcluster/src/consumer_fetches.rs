@@ -83,7 +83,7 @@ pub(crate) async fn check_logs(cluster: &SimCluster) -> Result<()> {
     for topic in (metadata.topics.values()).filter(|topic| !topic.name.starts_with("__")) {
         for led in topic.partitions.iter().filter(|it| it.leader >= 0) {
             let partition = TopicPartition::new(&*topic.name, led.index);
-            let version = crate::search::choose(&[FETCH_VERSION, KAFKA_GO_VERSION]);
+            let version = [FETCH_VERSION, KAFKA_GO_VERSION][rand::random_range(0..2)];
             let checked = check_log(cluster, &admin, led.leader, &partition, version);
             if let Err(error) = Box::pin(checked).await {
                 info!("{partition} cannot be read: {error:#}");
@@ -110,7 +110,7 @@ pub(crate) async fn check_log(
         only_partition(request_once(admin, leader, &request, FETCH_VERSION).await?)
     };
     let consumer = ForeignConsumer::connect(cluster, leader, version, isolation).await?;
-    let max_bytes = crate::search::choose(&[500, FETCH_BYTES]);
+    let max_bytes = if rand::random() { 500 } else { FETCH_BYTES };
     let fetch = async |offset| consumer.fetch(partition, offset, max_bytes).await;
 
     let (before, _) = read(start, fetch_stored).await?;
