@@ -252,11 +252,15 @@ fn an_empty_batch_is_reported_and_is_in_no_region() {
     (builder.append(NOW_MS, None, Some(&vec![0; 150_000]), &[])).unwrap();
     log.append_mirrored(vec![builder.build().unwrap()], EPOCH)
         .unwrap();
-    for (offset, up_to, has_empty) in [(0, 11, true), (0, 8, false), (10, 11, false)] {
-        let read = log.reader().read(offset, ALL_BYTES, up_to, true).unwrap();
-        assert_eq!(read.may_have_empty_batch, has_empty);
+    let cases = [(0, 11, true), (0, 8, false), (10, 11, false)];
+    for (offset, up_to, has_empty) in cases {
         let region = log.reader().try_find_region(offset, ALL_BYTES, up_to);
         assert_eq!(region.is_some(), dir.has_regions && !has_empty);
+    }
+    // These come last, because there is no region after a blocking read.
+    for (offset, up_to, has_empty) in cases {
+        let read = log.reader().read(offset, ALL_BYTES, up_to, true).unwrap();
+        assert_eq!(read.may_have_empty_batch, has_empty);
     }
 }
 
