@@ -166,7 +166,8 @@ def java_files():
         ("a bootstrap alias with client.dns.lookup", bootstrap("bootstrap.example.test") | canonical),
         ("renewTGT", options("useTicketCache=true renewTGT=true doNotPrompt=true")),
         ("useKeyTab with only a ticket cache", options("useKeyTab=true useTicketCache=true")),
-        ("a missing keytab and a ticket cache", options(f'useKeyTab=true keyTab="missing" useTicketCache=true {named}')),
+        ("a missing keytab and a ticket cache",
+         options(f'useKeyTab=true keyTab="missing" useTicketCache=true {named}')),
         ("a keytab and another user's ticket cache",
          keytab("ana", more=f'useTicketCache=true ticketCache="{realms.kinit("bob", "bob.cache")}"')),
         ("the default keytab", options(f"useKeyTab=true {named}")),
@@ -174,7 +175,8 @@ def java_files():
         ("the options for stacked login modules", keytab("ana", more="tryFirstPass=true storePass=true")),
     ]:
         check(name, both, cluster, settings, "other.conf")
-    check("unlike Java, kcli also tries the canonical name", kcli_round_trip, cluster, bootstrap("bootstrap.example.test"))
+    check("unlike Java, kcli also tries the canonical name",
+          kcli_round_trip, cluster, bootstrap("bootstrap.example.test"))
     with checking("Java's default ticket cache, although krb5.conf names another"):
         user = secrets.randbelow(10**9) + 10**6
         prefix = ["unshare", f"--map-user={user}", "env", "--unset", "KRB5CCNAME"]
@@ -356,7 +358,8 @@ def server_errors():
     with checking("an indented krb5.conf, with DEFAULT among other rules") as quote:
         options = brokers.configure(node, [node], {"sasl.kerberos.principal.to.local.rules": "RULE:[2:$1],DEFAULT"})
         mount = ["unshare", "--mount", "sh", "-ec", 'mount --bind "$KRB5_CONFIG" krb5.conf; exec "$@"', "-"]
-        quote(fails([*indented_config(), *mount, *options, "raudal", "check-config", file], "default_realm", "indentation"))
+        command = [*indented_config(), *mount, *options, "raudal", "check-config", file]
+        quote(fails(command, "default_realm", "indentation"))
     cluster = one_broker()
     with checking("an unwritable replay cache, in the log") as quote:
         cluster.restart("KRB5RCACHEDIR=missing")
