@@ -1,4 +1,4 @@
-"""The bugs of the clients themselves, numbered as in docs/kafka.md. Each of them also shows on Kafka."""
+"""The bugs of the clients themselves, which also show on Kafka. The manual lists those that show on Raudal."""
 
 import dataclasses
 from collections.abc import Sequence
@@ -13,7 +13,7 @@ class ClientBug:
     # How the problem of such a cell begins. Any other problem is a failure.
     symptom: str
     rows: Sequence[str] = ()
-    # Raudal avoids the bug in these rows, so there it is a failure.
+    # On Raudal, the symptom is a failure in these rows.
     rows_of_kafka_only: Sequence[str] = ()
     # Unless it depends on a race, a control that plays all rows must show it.
     is_race: bool = False
@@ -24,27 +24,27 @@ class ClientBug:
         return has_symptom and cell.consumer.client.name in self.clients and cell.row in rows
 
 
-RESTARTS = ["stopped-follower+rack", "maintenance+rack", "rolling-restart+rack"]
+RESTARTS = ["stopped-follower+rack", "rolling-restart+rack"]
 CLIENT_BUGS = [
     ClientBug(
         "delivers transaction markers and aborted records",
         ["kafka-go"], "also delivers", ["committed", "aborted", "mirrored", "promoted"],
     ),
     ClientBug(
+        "stays at a follower that has stopped",
+        ["librdkafka-debian", "kafkajs"], "stalls", RESTARTS, rows_of_kafka_only=["maintenance+rack"],
+    ),
+    ClientBug(
+        "does not refresh its metadata when it is redirected to a broker that has returned",
+        ["kafka-python", "aiokafka"], "stalls", [*RESTARTS, "maintenance+rack"], is_race=True,
+    ),
+    ClientBug(
         "stays at a follower that it cannot reach",
         ["librdkafka-debian", "sarama", "kafkajs", "kafka-python"], "stalls", ["drain+rack"],
     ),
     ClientBug(
-        "stays at a follower that has stopped",
-        ["librdkafka-debian", "kafkajs"], "stalls", rows_of_kafka_only=RESTARTS,
-    ),
-    ClientBug(
         "panics at consecutive empty batches",
         ["kafka-go"], "exits with code 2: panic: markRead", rows_of_kafka_only=["compacted-producers"],
-    ),
-    ClientBug(
-        "does not refresh its metadata when it is redirected to a broker that has returned",
-        ["kafka-python", "aiokafka"], "stalls", rows_of_kafka_only=RESTARTS, is_race=True,
     ),
     ClientBug(
         "returns to the start of the partition after a leader change",

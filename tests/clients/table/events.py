@@ -21,7 +21,6 @@ MIGRATION_S = 4
 @dataclasses.dataclass
 class Event:
     name: str
-    title: str
     play: Callable[[Cluster, "Event"], Iterator[None]]
     # The replicas of each topic that the consumers read.
     assignments: list[list[int]]
@@ -96,9 +95,9 @@ def rolling_restart(cluster: Cluster, event: Event) -> Iterator[None]:
 
 
 EVENTS = [
-    Event("killed-leader", "Killed leader", killed_leader, [[1, 2, 3], [1, 2]]),
-    Event("stopped-follower", "Stopped follower in the consumer's zone", stopped_follower, [[1, 2, 3]]),
-    Event("drain", "Drain of an unreachable broker", drain, [[1, 2, 3], [3, 1, 2]]),
-    Event("maintenance", "Maintenance and pause", maintenance, [[1, 2, 3], [3, 1, 2]]),
-    Event("rolling-restart", "Rolling restart", rolling_restart, [[1, 2, 3], [3, 1, 2]]),
+    Event("killed-leader", killed_leader, [[1, 2, 3], [1, 2]]),
+    Event("stopped-follower", stopped_follower, [[1, 2, 3]]),
+    Event("drain", drain, [[1, 2, 3], [3, 1, 2]]),
+    Event("maintenance", maintenance, [[1, 2, 3], [3, 1, 2]]),
+    Event("rolling-restart", rolling_restart, [[1, 2, 3], [3, 1, 2]]),
 ]

@@ -20,7 +20,6 @@ COMPACTED = SMALL_SEGMENTS | {"cleanup.policy": "compact", "min.cleanable.dirty.
 @dataclasses.dataclass
 class Log:
     name: str
-    title: str
     prepare: Callable[[Topic], None]
     has_control: bool = True
 
@@ -177,20 +176,20 @@ def tiered(topic: Topic) -> None:
 
 # Those that restart a broker come first, so that the others keep their leaders.
 LOGS = [
-    Log("repaired", "Repaired after the leader lost segments", repaired),
-    Log("lost", "Accepted loss in the middle", lambda topic: lose(topic, slice(1, 3))),
-    Log("lost-end", "Accepted loss at the end", lambda topic: lose(topic, slice(2, None))),
-    Log("compacted", "Compacted across leader changes", compacted),
-    Log("compacted-producers", "Compacted, with several idempotent producers", compacted_producers),
-    Log("tombstone", "Ends with a tombstone", tombstone),
-    Log("expired-tombstone", "Compacted, with expired tombstones", expired_tombstone),
-    Log("committed", "Ends with a commit marker", lambda topic: transact(topic.create(), [True, True])),
-    Log("aborted", "Ends with an abort marker", lambda topic: transact(topic.create(), [False, True, False])),
-    Log("trimmed", "Trimmed inside a batch", lambda topic: trim(topic, 7)),
-    Log("emptied", "Trimmed to its end", lambda topic: trim(topic, 15)),
-    Log("tiered", "Tiered", tiered),
-    Log("mirrored", "Mirrored with gaps", mirrored, has_control=False),
-    Log("promoted", "Promoted with gaps", promoted, has_control=False),
-    Log("forced", "Promoted by force", forced, has_control=False),
-    Log("forced-written", "Promoted by force, then written to", forced_and_written, has_control=False),
+    Log("repaired", repaired),
+    Log("lost", lambda topic: lose(topic, slice(1, 3))),
+    Log("lost-end", lambda topic: lose(topic, slice(2, None))),
+    Log("compacted", compacted),
+    Log("compacted-producers", compacted_producers),
+    Log("tombstone", tombstone),
+    Log("expired-tombstone", expired_tombstone),
+    Log("committed", lambda topic: transact(topic.create(), [True, True])),
+    Log("aborted", lambda topic: transact(topic.create(), [False, True, False])),
+    Log("trimmed", lambda topic: trim(topic, 7)),
+    Log("emptied", lambda topic: trim(topic, 15)),
+    Log("tiered", tiered),
+    Log("mirrored", mirrored, has_control=False),
+    Log("promoted", promoted, has_control=False),
+    Log("forced", forced, has_control=False),
+    Log("forced-written", forced_and_written, has_control=False),
 ]
