@@ -58,7 +58,8 @@ def catch_up(cells: Sequence[Cell], seconds: float, to_end: bool = False) -> Non
     """Waits until each cell has the records that are acknowledged now, or has a problem."""
     topics = {topic for cell in cells for topic in cell.topics}
     offsets = {topic: list(topic.records) for topic in topics}
-    ends = {topic: topic.end() for topic in topics if to_end}
+    # A mirror may not have copied the last record yet.
+    ends = {topic: max(topic.end(), max(offsets[topic], default=0) + 1) for topic in topics if to_end}
     deadline = time.monotonic() + seconds
     while behind := [cell for cell in cells if not cell.problem and cell.lack(offsets, ends)]:
         for cell in behind:
