@@ -1,1 +1,0 @@
-import{n as e}from"./Term-t3MViQv7.js";import{A as t,ot as n}from"./index-BcJ664bu.js";import{l as r}from"./values-B8KV-nMR.js";var i=n();function a({of:n}){return i.jsx(`dl`,{className:`panel facts`,children:n.map(([n,a,o])=>i.jsxs(`div`,{children:[i.jsx(`dt`,{children:o?i.jsx(e,{of:o,children:n}):n}),i.jsx(`dd`,{children:t(a)??i.jsx(r,{})})]},n))})}export{a as t};
