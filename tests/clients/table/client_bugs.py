@@ -43,6 +43,10 @@ CLIENT_BUGS = [
         ["librdkafka-debian", "sarama", "kafkajs", "kafka-python"], "stalls", ["drain+rack"],
     ),
     ClientBug(
+        "forgets a redirect while it waits for an idle partition at the same broker",
+        ["platformatic"], "stalls", ["drain+rack", "maintenance+rack", "rolling-restart+rack"], is_race=True,
+    ),
+    ClientBug(
         "panics at consecutive empty batches",
         ["kafka-go"], "exits with code 2: panic: markRead", rows_of_kafka_only=["compacted-producers"],
     ),
