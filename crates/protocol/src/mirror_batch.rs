@@ -35,7 +35,13 @@ pub fn copy_of_empty(original: &BatchHeader) -> Bytes {
     } else {
         original.partition_leader_epoch.0
     };
-    empty(original.next_offset(), source_epoch, original.max_timestamp)
+    // Without a timestamp, the copy would be a gap. The batch that ends an accepted loss may have none.
+    let timestamp = if is_gap(original) {
+        NO_TIMESTAMP
+    } else {
+        original.max_timestamp.max(0)
+    };
+    empty(original.next_offset(), source_epoch, timestamp)
 }
 
 fn empty(end: Offset, source_epoch: i32, timestamp: TimestampMs) -> Bytes {

@@ -213,8 +213,11 @@ mod tests {
     #[test]
     fn only_the_gap_of_a_marker_passes_for_one() {
         let emptied = empty_batch(&batch(8, &["a"]).header).1.to_vec().into();
+        let mut undated = batch(8, &["a"]).header;
+        undated.max_timestamp = -1;
         for (last, is_marker) in [
             (emptied, false),
+            (empty_batch(&undated).1.to_vec().into(), false),
             (mirror_batch::gap(9, NO_EPOCH), false),
             (mirror_batch::gap(9, 2), true),
         ] {
