@@ -47,12 +47,15 @@ CLIENT_BUGS = [
         ["platformatic"], "stalls", ["drain+rack", "maintenance+rack", "rolling-restart+rack"], is_race=True,
     ),
     ClientBug(
+        "retries a fetch with its former offset if the leadership returns within a second",
+        ["platformatic"], "returns to offset", ["rolling-restart", "rolling-restart+rack"], is_race=True,
+    ),
+    ClientBug(
         "panics at consecutive empty batches",
         ["kafka-go"], "exits with code 2: panic: markRead", rows_of_kafka_only=["compacted-producers"],
     ),
     ClientBug(
         "returns to the start of the partition after a leader change",
-        ["platformatic"], "offset 0 follows", rows_of_kafka_only=["killed-leader+rack", "rolling-restart+rack"],
-        is_race=True,
+        ["platformatic"], "returns to offset 0 ", rows_of_kafka_only=["killed-leader+rack"], is_race=True,
     ),
 ]

@@ -26,7 +26,7 @@ class Delivery:
 
     def add(self, offset: int, value: str) -> None:
         if offset <= self.last and not (self.may_rewind and offset in self.values):
-            self.disorder = self.disorder or f"offset {offset} follows offset {self.last}"
+            self.disorder = self.disorder or f"returns to offset {offset} after offset {self.last}"
         if offset not in self.values:
             self.times.append(time.monotonic())
         self.values[offset] = value
