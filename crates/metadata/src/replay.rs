@@ -59,6 +59,8 @@ struct Replay {
     delta: MetadataDelta,
     /// The distinct partitions that these records have described.
     registrations: HashSet<Arc<PartitionRegistration>>,
+    /// Whether the records begin from nothing, as those of a snapshot do. Their partitions are final.
+    is_from_empty: bool,
 }
 
 impl Replay {
@@ -67,6 +69,7 @@ impl Replay {
             image: image.clone(),
             delta: MetadataDelta::default(),
             registrations: HashSet::new(),
+            is_from_empty: image.offset < 0,
         }
     }
 

@@ -33,7 +33,8 @@ impl Replay {
             let resources = resources.clone();
             self.image.configs.insert(resource.kind, resources);
         }
-        if *key == *MIN_INSYNC_REPLICAS {
+        // Deriving a snapshot's partitions again could raise their epochs, and the next entries would no longer fit.
+        if *key == *MIN_INSYNC_REPLICAS && !self.is_from_empty {
             self.on_min_isr(&resource);
         }
         if *key == *BROKER_DRAIN

@@ -592,3 +592,16 @@ fn quotas_and_tokens_are_kept_until_they_are_removed() {
     assert_eq!((&gone.quotas, &gone.tokens), (&image.quotas, &image.tokens));
     assert!(gone.token_ids.is_empty());
 }
+
+#[test]
+fn a_snapshot_keeps_a_partition_whose_elr_is_not_in_the_order_of_its_replicas() {
+    let recovered = v1::Partition {
+        isr: vec![1],
+        elr: vec![3, 2],
+        ..partition(1, 0, &[1, 2, 3])
+    };
+    let min_isr = config("t", "min.insync.replicas", Some("2"));
+    let image = then(&cluster(3), &[topic(1, "t"), min_isr, recovered.into()]);
+    let (loaded, _) = replay(&MetadataImage::empty(), image.offset(), &snapshot(&image)).unwrap();
+    assert_eq!(first_partition(&loaded, 1), first_partition(&image, 1));
+}
