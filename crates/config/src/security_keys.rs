@@ -231,13 +231,13 @@ pub fn is_about_security(name: &str) -> bool {
             .is_some_and(|known| known.kind() == ConfigType::Password)
 }
 
-/// Whether a server that does not act on this security key may go on without it.
+/// Whether a server that does not act on this security key may continue without it.
 #[must_use]
 pub fn may_be_ignored(name: &str, value: &str) -> bool {
     is_inert(&INERT_ON_SERVERS, name, value)
 }
 
-/// Whether a client that does not act on this security key may go on without it.
+/// Whether a client that does not act on this security key may continue without it.
 #[must_use]
 pub fn client_may_ignore(name: &str, value: &str) -> bool {
     is_inert(&INERT_ON_CLIENTS, name, value)
